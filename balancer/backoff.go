@@ -11,7 +11,7 @@ const backoffTime = time.Second
 // the connection but did not serve the client.
 const refusedFlag = 1
 
-// beginBackoff begins or prolongs a backoff. Ejected endpoints do not need one.
+// beginBackoff begins or prolongs a backoff after a failure. An ejected endpoint needs none, because picks skip it anyway.
 func (e *endpointState) beginBackoff(o Outcome) {
 	s := e.pool.current.Load()
 	if !s.countsFailuresOf(e) || e.ejected() {

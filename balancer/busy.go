@@ -11,7 +11,7 @@ const (
 	// maxBusyTime is how long after an accepted login a close counts as busy. The limit is needed because a port forwarder in front of a
 	// dead node also closes connections.
 	maxBusyTime = 10 * time.Second
-	// probeGrace is the same limit after a probe has restored the endpoint. The probe itself may have used up the endpoint's rate.
+	// probeGrace is how long a close counts as busy after a probe has restored the endpoint. The probe may have used up the endpoint's rate.
 	probeGrace = 2 * time.Second
 	// A busyPeriod ends after maxBusyGap without a close, or when fewer than minBusyPercent of its connections were closed.
 	maxBusyGap     = 20 * time.Second
@@ -68,8 +68,8 @@ func (p *Pool) NoteLogin(addr string) {
 	}
 }
 
-// noteLogin records that the endpoint has accepted a login, and ends an ejection for closed connections. If logins are slow, a busy
-// endpoint can be ejected before its first CONNACK arrives. So even a login that began before the ejection shows that it was only busy.
+// noteLogin records that the endpoint has accepted a login. If the endpoint was ejected for closing connections, it was only busy, and is
+// restored. That holds even if the login began before the ejection: with slow logins, the ejection can precede the first CONNACK.
 func (e *endpointState) noteLogin() {
 	e.loggedInAt.Store(timestamp(e.pool.now()))
 	if !e.ejected() {

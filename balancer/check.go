@@ -18,7 +18,7 @@ type Prober interface {
 	Probe(ctx context.Context, addr string) error
 }
 
-// Draining is the error of a [Prober] whose endpoint wants no new connections but serves those that it has.
+// Draining is the error of a [Prober] whose endpoint wants no new connections, but still serves its connected clients.
 type Draining struct {
 	Reason string
 }
@@ -118,23 +118,23 @@ type checker struct {
 	onLateAt atomic.Int64  // when OnLate was last called, on the clock of [Pool.now]
 }
 
-// noteWait is given the time that a probe has waited for a free slot. If that is an Interval or more, it records the real interval for the
-// status, and calls OnLate.
+// noteWait detects that probes are falling behind. waited is how long a probe has waited for a free slot. If that is an Interval or more,
+// noteWait records the real interval for the status, and calls OnLate.
 func (c *checker) noteWait(e *endpointState, waited time.Duration) {
 	if waited < c.Interval {
 		e.lateInterval.Store(0)
 		return
 	}
-	between := c.Interval + waited
-	e.lateInterval.Store(int64(between))
+	realInterval := c.Interval + waited
+	e.lateInterval.Store(int64(realInterval))
 	now := int64(e.pool.now())
-	reported := c.onLateAt.Load()
-	reportedRecently := reported != 0 && now-reported <= int64(time.Minute)
-	if c.OnLate == nil || reportedRecently {
+	lastCallAt := c.onLateAt.Load()
+	calledRecently := lastCallAt != 0 && now-lastCallAt <= int64(time.Minute)
+	if c.OnLate == nil || calledRecently {
 		return
 	}
-	if c.onLateAt.CompareAndSwap(reported, now) {
-		c.OnLate(between)
+	if c.onLateAt.CompareAndSwap(lastCallAt, now) {
+		c.OnLate(realInterval)
 	}
 }
 
@@ -239,7 +239,7 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 	}
 }
 
-// endCheck discards the result when the endpoint is not checked any more.
+// endCheck discards the result of the check when the endpoint is not checked any more.
 func (e *endpointState) endCheck() {
 	e.mu.Lock()
 	before := e.check.status

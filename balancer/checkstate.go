@@ -16,7 +16,8 @@ const (
 	failing
 )
 
-// CheckState is the state of an endpoint's active check, in a pool or in an agent. The zero value is that of a new endpoint.
+// CheckState is the state of an endpoint's active health check. Pools use it, and so do the agents that check the nodes on their hosts. The
+// zero value is that of a new endpoint, which passes.
 type CheckState struct {
 	status checkStatus
 	rises  int    // successes in a row
@@ -26,7 +27,7 @@ type CheckState struct {
 	began time.Duration // when the latest probe began (see [Pool.now]); 0 if the status does not come from [Pool.Check]
 }
 
-// FailingCheck returns the state of an endpoint that is known to fail, for example from the previous process.
+// FailingCheck returns the state of an endpoint that is already known to fail, for example because it did before an upgrade.
 func FailingCheck(reason string) CheckState { return CheckState{status: failing, reason: reason} }
 
 // LeavingCheck returns the state of an endpoint that is to get no new connections until a probe succeeds.
@@ -44,7 +45,8 @@ var probeCount = regexp.MustCompile(` \(\d+ of \d+\)$`)
 // cause returns the reason without that suffix. It is derived from the reason, because an upgrade passes on only the reason.
 func (c CheckState) cause() string { return probeCount.ReplaceAllString(c.reason, "") }
 
-// After returns the state after one more probe, whose result is err. A [Draining] is the endpoint's own statement, so it applies at once.
+// After returns the state after one more probe, whose result is err. rise and fall are as in [CheckOptions]. A [Draining] is the endpoint's
+// own statement, so it applies at once.
 func (c CheckState) After(err error, rise, fall int) CheckState {
 	if IsInconclusive(err) {
 		return c

@@ -45,7 +45,7 @@ func (e *endpointState) noteConnectFailure(err error) {
 	e.pool.wakeRevisit()
 }
 
-// noteReached records a successful probe of [Pool.Reach] or [Pool.Revisit], which does not count for the health of the endpoint.
+// noteReached records a successful probe of [Pool.Reach] or [Pool.Revisit]. It changes only the Contact, and not the endpoint's health.
 func (e *endpointState) noteReached() {
 	e.mu.Lock()
 	defer e.mu.Unlock()

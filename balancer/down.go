@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Takes reports whether a new client would get a healthy endpoint that is neither drained, excluded, impaired, leaving nor full.
+// Takes reports whether any endpoint can take a new client now, other than as a last resort. That endpoint is healthy, and neither drained,
+// excluded, impaired nor full.
 func (p *Pool) Takes() bool { return p.current.Load().takesClients() }
 
 func (s *snapshot) takesClients() bool {
@@ -21,23 +22,24 @@ func (s *snapshot) takesClients() bool {
 // clients (on_down). It omits an endpoint that may have recovered:
 //
 //   - Its latest probe succeeded.
-//   - Its latest probe began before any of the working endpoints came up. All endpoints may have recovered at once.
+//   - Its latest probe began before any of the working endpoints came up. All endpoints may have recovered together, and this one may just
+//     not have been probed since.
 //
 // If no endpoint works, Down lists the failing ones although their clients have nowhere to go. Call [Pool.Takes] first to find that out.
 func (p *Pool) Down() []string {
 	s := p.current.Load()
 	var down []string
-	var since time.Duration
-	sinceIsKnown := false // earliestUpAt locks every endpoint, so it is called only when needed.
+	var firstUpAt time.Duration
+	firstUpAtIsKnown := false // earliestUpAt locks every endpoint, so it is called only when needed.
 	for _, m := range s.members {
 		if m.state.checkResult() != failing {
 			continue
 		}
-		if !sinceIsKnown {
-			since = s.earliestUpAt()
-			sinceIsKnown = true
+		if !firstUpAtIsKnown {
+			firstUpAt = s.earliestUpAt()
+			firstUpAtIsKnown = true
 		}
-		if m.state.failedProbeSince(since) {
+		if m.state.failedProbeSince(firstUpAt) {
 			down = append(down, m.Addr)
 		}
 	}
@@ -53,8 +55,8 @@ func (m *member) hasShare() bool { return m.serves() && m.exclusionReason == "" 
 // serves reports whether the endpoint is healthy, and neither drained nor terminating.
 func (m *member) serves() bool { return !m.draining && !m.Terminating && !m.state.unhealthy() }
 
-// outOnPurpose reports whether the endpoint is drained: by a command, because its pod is terminating, or because it has told its active
-// check so. status is the result of that check.
+// outOnPurpose reports whether the endpoint is drained by a command, its pod is terminating, or it has told its active check that it wants
+// no new connections. status is the result of that check.
 func (m *member) outOnPurpose(status checkStatus) bool {
 	return m.draining || m.Terminating || status == leaving
 }

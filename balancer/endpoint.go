@@ -60,8 +60,8 @@ type Options struct {
 	// by chance, so there is also a minimum margin, which is 64 connections at 1.25. Values up to 1 mean 1.25.
 	BalanceFactor float64
 
-	// Strict makes Hash keep a key on its endpoint for as long as that works and has capacity. BalanceFactor, SlowStart, backoff and
-	// silence then do not apply, because they depend on what one edge has seen at one moment.
+	// Strict makes Hash keep a key on its endpoint for as long as that works and has capacity. BalanceFactor and SlowStart then do not apply,
+	// nor is an endpoint avoided after a recent failure or an unanswered SYN. All of these depend on what one edge has seen at one moment.
 	Strict bool
 
 	SlowStart SlowStart

@@ -70,7 +70,8 @@ type endpointState struct {
 	reached         bool // a probe of Reach or Revisit has succeeded
 }
 
-// unrestricted reports whether neither health, backoff, silence nor slow start limits the endpoint. It is the fast path of most picks.
+// unrestricted reports whether the endpoint is healthy, not in slow start, and not avoided after a failure or an unanswered SYN. It is the
+// fast path of most picks.
 func (e *endpointState) unrestricted() bool {
 	return e.retryAt.Load()|e.slowUntil.Load()|e.backoff.Load()|e.silentUntil.Load()|int64(e.checkStatus.Load()) == 0
 }
@@ -89,7 +90,7 @@ func (e *endpointState) noteUpOrDown() {
 	}
 }
 
-// noteJoined records that the endpoint has joined the pool. Discovery may have removed it for an outage.
+// noteJoined records that the endpoint has joined the pool. If discovery had removed it for being down, that outage ends.
 func (e *endpointState) noteJoined() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -108,6 +109,7 @@ func (e *endpointState) up() bool {
 	return !e.ejected() && e.checkResult() != failing
 }
 
+// change returns the argument for [Options].OnChange.
 func (e *endpointState) change(up bool, reason string) Change {
 	l, m := e.labelOrNone(), e.pool.current.Load().member(e.id)
 	return Change{
@@ -116,7 +118,7 @@ func (e *endpointState) change(up bool, reason string) Change {
 	}
 }
 
-// unhealthy reports whether health keeps the endpoint out of use: it is ejected, fails its check, or has told the check that it is draining.
+// unhealthy reports whether the endpoint is ejected, fails its check, or has told the check that it is draining.
 func (e *endpointState) unhealthy() bool {
 	return e.ejected() || e.checkResult() != passing
 }
@@ -127,8 +129,7 @@ func (e *endpointState) hasWorked() bool { return e.workedAt.Load() != 0 || e.wo
 // hasFailed reports whether a connection or a probe has failed in this process, or the previous process has seen only failures.
 func (e *endpointState) hasFailed() bool { return e.failedAt.Load() != 0 || e.failedBefore.Load() }
 
-// neverWorked reports whether the endpoint has been tried and has only ever failed, like a port that is listed for an instance that does not
-// run yet.
+// neverWorked reports whether the endpoint has been tried and has only ever failed, like the port of an instance that does not run yet.
 func (e *endpointState) neverWorked() bool { return !e.hasWorked() && e.hasFailed() }
 
 // acquire reserves a connection unless the endpoint is full.

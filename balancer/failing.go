@@ -2,8 +2,8 @@ package balancer
 
 import "github.com/mqedge/mqedge/internal/beat"
 
-// failuresInARow is how many different endpoints must fail, with no success in between, before the untried endpoints are doubted too. It
-// equals the default number of tries of a client.
+// failuresInARow is how many different endpoints must fail, with no success in between, for the whole pool to count as failing even if some
+// endpoints are untried. It equals the default number of tries of a client.
 const failuresInARow = 3
 
 // Failing reports whether no endpoint is known to work, so that discovery should look for others. That is so if each endpoint is drained,

@@ -55,7 +55,7 @@ type rendezvous struct {
 	keyless   *randomTwo
 }
 
-// group is the candidates of one weight. Among them the highest hash wins, so only one of them needs a logarithm.
+// group is the candidates of one weight, endpoints[start:end]. Among them the highest hash wins, so only one of them needs a logarithm.
 type group struct {
 	weight     float64
 	start, end int
@@ -104,7 +104,7 @@ func (r *rendezvous) pick(q query) *endpointState {
 func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 	var best *endpointState
 	var bestScore float64 // The lowest score wins.
-	var share float64     // See overloaded.
+	var share float64     // Caches fairShare for overloaded.
 	for _, g := range r.groups {
 		var winner *endpointState
 		var highest uint64
@@ -127,7 +127,7 @@ func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 		if winner == nil {
 			continue
 		}
-		score := -math.Log(unit(highest)) / g.weight
+		score := -math.Log(toUnitInterval(highest)) / g.weight
 		if best == nil || score < bestScore {
 			best = winner
 			bestScore = score
@@ -136,14 +136,15 @@ func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 	return best
 }
 
-// deviations is how many standard deviations an endpoint may always be above its fair share. Chance exceeds 4 only once in 30,000 times.
+// deviations is how many standard deviations an endpoint may be above its fair share, whatever BalanceFactor is. Hashing alone puts an
+// endpoint 4 deviations above its share only once in 30,000 times.
 //
 // For a share of n connections, one deviation is √n. So BalanceFactor's margin of (factor-1)·n is enough once n ≥ (4/(factor-1))². Smaller
 // shares get the margin of that n: with a factor of 1.25, shares of up to 256 connections get a margin of 64.
 const deviations = 4
 
-// overloaded reports whether a candidate would have more connections than BalanceFactor allows. share is the fair share of one unit of
-// weight, computed when first needed.
+// overloaded reports whether that many connections are more than BalanceFactor allows a candidate of this weight. *share caches the result
+// of fairShare, and is 0 until that is needed.
 func (r *rendezvous) overloaded(q *query, share *float64, weight float64, connections int64) bool {
 	excess := q.snapshot.BalanceFactor - 1
 	margin := deviations * deviations / excess
@@ -191,7 +192,7 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// unit maps a hash into (0,1), excluding both ends.
-func unit(h uint64) float64 {
+// toUnitInterval maps a hash into (0,1), excluding both ends.
+func toUnitInterval(h uint64) float64 {
 	return (float64(h>>11) + 0.5) / (1 << 53)
 }

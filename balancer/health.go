@@ -161,7 +161,7 @@ func (e *endpointState) endEjection(ejection uint32, p proof) bool {
 	if refusedClients && p == acceptedConnection {
 		return false
 	}
-	// An endpoint that has passed all probes since its ejection has probably not restarted, so its logins may still fail or hang.
+	// Keep the penalty for failed logins (see [refusals]) if no probe has failed since the ejection: the node has probably not restarted.
 	onlyLoginsFailed := e.ejectedForRefusals() && e.probeError == ""
 	if !onlyLoginsFailed {
 		e.forgetFailedLogins()
@@ -179,7 +179,7 @@ func (e *endpointState) endEjection(ejection uint32, p proof) bool {
 	return true
 }
 
-// keepAllButOneFailure drops the oldest of the failures that ejected the endpoint, and counts the others as new. e.mu is held.
+// keepAllButOneFailure leaves a restored endpoint one failure short of another ejection. The kept failures count as new. e.mu is held.
 func (e *endpointState) keepAllButOneFailure() {
 	e.recentFailures = e.recentFailures[min(1, len(e.recentFailures)):]
 	for i := range e.recentFailures {

@@ -5,8 +5,8 @@ import "slices"
 // pickImpaired picks one of the endpoints that discovery reports as doubtful ([Endpoint].Impaired), after no other endpoint was available.
 // It follows the policy, because all endpoints may be impaired at once, and hashed clients must then stay on their endpoints.
 //
-// It returns nil if a working endpoint is in [PickInfo].Unfit. For example, a gRPC call should wait for a busy server instead of going to a
-// paused container.
+// It returns nil if there is a working endpoint that the caller has only ruled out through [PickInfo].Unfit. For example, a gRPC call
+// should wait for a busy server instead of going to a paused container.
 func (s *snapshot) pickImpaired(q query) *endpointState {
 	impaired := s.tiers[s.unimpairedTiers:]
 	if len(impaired) == 0 {

@@ -6,9 +6,9 @@ import "time"
 // The zero Lease belongs to no endpoint, and its methods do nothing.
 type Lease struct {
 	endpoint  *endpointState
-	ejection  uint32 // the number of the ejection during which the endpoint was picked, or 0; a success ends only that ejection
+	ejection  uint32 // 0 unless the endpoint was picked while ejected; then the number of that ejection, which a success ends
 	done      bool
-	backedOff bool // the endpoint was in backoff when picked
+	backedOff bool // the endpoint was in backoff after a recent failure when it was picked
 	otherPort bool // see UseOtherPort
 }
 
@@ -88,8 +88,8 @@ func (l *Lease) ID() EndpointID {
 // connection of the endpoint, but does not change the endpoint's health. A failure only requests a probe of the endpoint's own port.
 func (l *Lease) UseOtherPort() { l.otherPort = true }
 
-// Established reports that the endpoint accepted the connection, and how long that took. It restores an endpoint that was ejected because it
-// could not be reached. It is separate from Done because an MQTT connection may last for days. Done must still be called.
+// Established reports that the endpoint accepted the connection, and how long that took. It restores an endpoint that was ejected as
+// unreachable. It is separate from Done because an MQTT connection may last for days. Done must still be called.
 func (l *Lease) Established(took time.Duration) {
 	if l.endpoint == nil {
 		return
@@ -153,7 +153,7 @@ func (l *Lease) Ejected() bool {
 	return l.endpoint != nil && l.ejection == 0 && l.endpoint.ejected()
 }
 
-// LastResort reports whether the endpoint was picked although it was ejected, or is impaired. No client should be moved to it.
+// LastResort reports whether the endpoint was picked although it was ejected, or is [Endpoint].Impaired. No client should be moved to it.
 func (l *Lease) LastResort() bool {
 	return l.endpoint != nil && (l.ejection != 0 || l.endpoint.impaired())
 }
@@ -165,8 +165,8 @@ func (l *Lease) succeed(p proof) {
 	}
 }
 
-// Done releases the connection and reports how it ended. It must be called exactly once per Pick. Calling it again on the same variable does
-// nothing; on a copy it would release the connection twice.
+// Done releases the connection and reports how it ended. It must be called exactly once per Pick. Calling it again on the same variable
+// does nothing; on a copy it would release the connection twice.
 func (l *Lease) Done(o Outcome) {
 	l.DoneError(o, nil)
 }
@@ -203,7 +203,7 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 	}
 	if l.endpoint.isBusy(err) { // The endpoint only limits its connection rate, which must not eject it.
 		l.endpoint.failures.Add(1)
-		if o != Unserved {
+		if o != Unserved { // With Unserved, the client may have caused the close.
 			l.endpoint.noteBusy()
 		}
 		l.endpoint.beginBackoff(Unserved)

@@ -37,7 +37,7 @@ func (l *leastConn) lowest(q *query, preferred candidate) (*endpointState, int64
 		best = preferred
 		bestActive = active
 	}
-	equals := uint32(1)
+	ties := uint32(1)
 	for _, c := range l.candidates {
 		active := c.endpoint.active.Load()
 		if c.endpoint == preferred.endpoint || !q.available(c.endpoint, active) {
@@ -50,10 +50,10 @@ func (l *leastConn) lowest(q *query, preferred candidate) (*endpointState, int64
 		case best.endpoint == nil || load < bestLoad:
 			best = c
 			bestActive = active
-			equals = 1
+			ties = 1
 		case load == bestLoad && best.endpoint != preferred.endpoint:
-			equals++
-			if rand.Uint32N(equals) == 0 {
+			ties++
+			if rand.Uint32N(ties) == 0 {
 				best = c
 				bestActive = active
 			}

@@ -9,7 +9,8 @@ import (
 const (
 	// overdueTime is how long an endpoint counts as slow after an overdue login.
 	overdueTime = 30 * time.Second
-	// A response within timelyResponse ends that at once: a client that waits elsewhere would gain by starting again at this endpoint.
+	// An endpoint stops counting as slow when it responds to a login within timelyResponse. A client that waits at another endpoint would
+	// then gain by starting again at this one.
 	timelyResponse = 15 * time.Second
 	// hangShownFor is how long the status reports hanging logins after the latest one. It is long, as a slow endpoint gets few clients.
 	hangShownFor = 5 * time.Minute
@@ -22,9 +23,9 @@ type overdueLogins struct {
 	waited  time.Duration // The wait in the latest report.
 }
 
-// LoginOverdue is called every few seconds while the client waits for a response to CONNECT. Each call makes the policy skip the endpoint
-// as a refusal does (see [refusals]), because an endpoint whose clients give up also stays empty and would attract more clients. key is
-// the [PickInfo].Key of the pick, and client identifies the client.
+// LoginOverdue is called every few seconds while the client waits for a response to CONNECT. Each call penalises the endpoint like a
+// refused login (see [refusals]). Otherwise an endpoint whose clients give up would stay empty, and so attract more clients. key is the
+// [PickInfo].Key of the pick, and client identifies the client.
 func (l *Lease) LoginOverdue(key, client Key, waited time.Duration) {
 	if l.endpoint == nil {
 		return
@@ -53,14 +54,15 @@ func (e *endpointState) hangTime(now time.Duration) time.Duration {
 	return e.overdue.waited
 }
 
-// isOnlySlow reports whether the endpoint has overdue logins, but has not failed again and again while others accepted clients. In a
-// reconnect storm that is true of all endpoints, so [tier.pickInstead] keeps the policy's choice, which is more even than a random one.
+// isOnlySlow reports whether the endpoint has overdue logins, but is not clearly worse than the others: it has not failed again and again
+// while they accepted clients. In a reconnect storm all endpoints are only slow. [tier.pickInstead] then keeps the policy's choice, which
+// spreads the clients more evenly than a random choice.
 func (e *endpointState) isOnlySlow(now time.Duration) bool {
 	return isRecent(&e.loginOverdueAt, now, overdueTime) && e.refusals.doublings.Load() <= maxDoublings
 }
 
-// HasPromptAlternative reports whether the search could leave l, its latest lease, for an endpoint without recent overdue logins, which
-// includes idle endpoints. Backups count only if no primary endpoint is left, since the search would not reach them otherwise.
+// HasPromptAlternative reports whether the search has an untried endpoint without recent overdue logins, such as an idle one. l is its
+// latest lease. Backups count only if no primary endpoint is left, since the search would not reach them otherwise.
 func (s *Search) HasPromptAlternative(l *Lease) bool {
 	if l.endpoint == nil {
 		return false

@@ -22,7 +22,7 @@ type candidate struct {
 // newPicker returns a picker for candidates. turns is the position in the rotation, which the pool keeps when it replaces its pickers.
 type newPicker func(candidates []candidate, turns *atomic.Uint64) picker
 
-// constructor is the only list of policies. It returns nil for an unknown one.
+// constructor returns the function that makes the policy's picker, or nil for an unknown policy. It is the only list of policies.
 func (p Policy) constructor() newPicker {
 	switch p {
 	case RoundRobin:
@@ -46,7 +46,7 @@ type query struct {
 	snapshot        *snapshot
 	clientEndpoint  *endpointState // Only for [Lease.Misplaced]: the client's present endpoint, which never counts as full.
 	ignoreSlowStart bool
-	ignoreBackoff   bool // Also allows silent endpoints; see [Watch].
+	ignoreBackoff   bool // Allow endpoints that have just failed (backoff), or have not answered a SYN (silence).
 	ignoreHealth    bool
 	avoidRefusing   bool          // Skip endpoints that have refused logins; see [refusals].
 	avoidProbation  bool          // Skip endpoints in a crash loop; see [outages].
@@ -64,7 +64,7 @@ func (q *query) now() time.Duration {
 // isRetry reports whether the connection has already failed at another endpoint.
 func (q *query) isRetry() bool { return len(q.Avoid) > 0 }
 
-// available reports whether this query may pick the endpoint, which has active connections. It reserves nothing.
+// available reports whether this query may pick the endpoint. active is its number of connections. It reserves nothing.
 func (q *query) available(e *endpointState, active int64) bool {
 	if e.full(active) && e != q.clientEndpoint {
 		return false

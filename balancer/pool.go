@@ -26,7 +26,7 @@ type Pool struct {
 
 	probationsUntil atomic.Int64 // when the last probation ends (see [outages]); 0 if there is none
 
-	acceptedLogins atomic.Uint64 // see Lease.LoginAccepted
+	acceptedLogins atomic.Uint64 // counts the calls of Lease.LoginAccepted
 	worked         atomic.Bool   // see HasWorked
 	checked        atomic.Bool   // Check is running
 	updated        chan struct{} // signals Check that endpoints appeared or disappeared
@@ -37,7 +37,7 @@ type Pool struct {
 	failures      chan struct{} // see Failures
 
 	mu               sync.Mutex                // serializes the building of snapshots
-	known            map[string]*endpointState // by address; also endpoints that left and still have connections or a drain
+	known            map[string]*endpointState // by address; also some endpoints that have left, see markPresent
 	drainRule        DrainRule                 // nil if nothing is drained manually
 	drains           map[string]string         // why each drained endpoint is drained, by address
 	lastID           EndpointID
@@ -313,7 +313,8 @@ func (p *Pool) Connections(addr string) int64 {
 	return 0
 }
 
-// Changed returns a channel that is closed at the next change of the endpoints, options, drains or exclusions, but not of health.
+// Changed returns a channel that is closed when the snapshot is next replaced, as for new endpoints, options, drains or exclusions. A
+// change of health does not close it.
 func (p *Pool) Changed() <-chan struct{} { return p.current.Load().replaced }
 
 // publish makes a new snapshot the current one. If that snapshot allows no ejections, publish restores the ejected endpoints, and returns

@@ -47,7 +47,7 @@ func (e *endpointState) beginOutage() {
 		return
 	}
 	now := e.pool.now()
-	// A node that boots or is full may pass a probe, and then refuse clients. That is still the same outage.
+	// A node that boots or is full may pass a probe, and then refuse clients again. That is still the same outage, and not a repeated one.
 	servedSinceReturn := e.answeredAt.Load() >= e.upAt.Load()
 	stillRefuses := e.ejected() && !e.wasUnreachable() && !servedSinceReturn
 	switch {
@@ -92,7 +92,7 @@ func (e *endpointState) adoptOutages(h HealthState) {
 	e.becomeStableAt(e.pool.now() + min(max(h.StableIn, 0), stableAfter))
 }
 
-// prefersEmpty reports whether the policy refills an empty endpoint. The others need no probation.
+// prefersEmpty reports whether the policy prefers endpoints with few connections. Other policies need no probation.
 func (s *snapshot) prefersEmpty() bool { return s.Policy == LeastConn || s.Policy == RandomTwo }
 
 // avoidsForProbation reports whether the endpoint is in service, but is picked last because it is on probation.
@@ -147,8 +147,8 @@ func (q *query) anyMayBeOnProbation() bool {
 	return false
 }
 
-// waivesProbation reports whether this pick ignores probations. The stable nodes may be at EMQX's max_connections without failing any
-// probe, and a client that is not retried would then never reach the only node with capacity.
+// waivesProbation reports whether this pick ignores probations, as a few picks do for clients that cannot be retried. The stable nodes may
+// be at EMQX's max_connections without failing any probe, and such a client would otherwise never reach the only node with capacity.
 func (t *tier) waivesProbation(q *query) bool {
 	const shareDivisor = 3 // The waived picks are a third of one endpoint's equal share.
 	return q.NoRetry && rand.N(shareDivisor*len(t.candidates)) == 0

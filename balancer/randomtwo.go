@@ -22,8 +22,8 @@ func newRandomTwo(candidates []candidate) *randomTwo {
 	return &randomTwo{candidates, newAliasTable(candidates)}
 }
 
-// pick draws until it has two different available candidates, and takes the one with fewer connections for its weight. If the draws find only
-// one, it takes that. If they find none, or the reservation fails, it looks at every candidate.
+// pick draws until it has two different available candidates, and takes the one with fewer connections for its weight. If the draws find
+// only one candidate, it is taken. If they find none, or the reservation fails, pick looks at every candidate.
 func (r *randomTwo) pick(q query) *endpointState {
 	var best candidate
 	var bestActive int64

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	reachStep  = 100 * time.Millisecond // between two probes of Reach
-	reachPause = time.Second            // between two probes of one endpoint
+	reachInterval = 100 * time.Millisecond // between two probes of Reach
+	reachPause    = time.Second            // between two probes of one endpoint
 )
 
 // HasWorked reports whether any endpoint has ever accepted a connection or passed a probe, even if it has left the pool since.
@@ -33,7 +33,7 @@ func (p *Pool) Reach(ctx context.Context, prober Prober, timeout time.Duration, 
 	defer probes.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	step := time.NewTicker(reachStep)
+	step := time.NewTicker(reachInterval)
 	defer step.Stop()
 	for ctx.Err() == nil && !p.HasWorked() {
 		if e := p.nextToReach(); e != nil {

@@ -19,7 +19,8 @@ func (e *endpointState) reason(s *snapshot, now time.Duration) string {
 	return e.reasonEjected(s, retryAt-now)
 }
 
-// reasonInUse describes the recent failures of an endpoint that is not ejected. If they are enough to eject it, it says why they have not.
+// reasonInUse describes the recent failures of an endpoint that is not ejected. If they have reached the threshold, it adds why the
+// endpoint is still in use.
 func (e *endpointState) reasonInUse(s *snapshot, now time.Duration) string {
 	count := len(failuresWithin(e.recentFailures, now, s.FailTimeout))
 	if count == 0 {
@@ -49,8 +50,8 @@ func (e *endpointState) reasonEjected(s *snapshot, untilProbe time.Duration) str
 	return text
 }
 
-// describeFailures returns the cause with the number of failures. That number is 0, and omitted, if a probe or a single failure has ejected
-// the endpoint.
+// describeFailures returns a text such as "connect failed: connection refused (2 of 3 within 10s)". failures is 0 if something other than
+// their number has ejected the endpoint, such as probes. The text is then only the cause.
 func (e *endpointState) describeFailures(failures int, s *snapshot) string {
 	if failures == 0 {
 		return e.cause

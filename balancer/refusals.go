@@ -16,11 +16,11 @@ const (
 // refusals is an endpoint's penalty for the logins that it has refused or kept waiting since it last accepted one or restarted. An endpoint
 // that refuses everybody stays empty, so a policy that counts connections would otherwise send it all new clients.
 //
-// The penalty is a number of lost turns: that many times, another endpoint gets the client that the policy chose this one for. It is not a
-// time, because a device may try again after a second or after some minutes. Nor is it added to the connection count, because a restarted
-// node can be 100,000 connections behind the others.
+// The penalty is a number of lost turns. When the policy chooses an endpoint that has lost a turn, another endpoint gets the client. The
+// penalty is not a time, because a device may try again after a second or after some minutes. Nor is it added to the connection count,
+// because a restarted node can be 100,000 connections behind the others.
 type refusals struct {
-	doublings atomic.Uint32 // How often the cost of a refusal has doubled.
+	doublings atomic.Uint32 // How often the cost of a refusal has doubled. loseTurns caps it at maxDoublings.
 	accepted  atomic.Uint64 // The pool's acceptedLogins at the latest refusal.
 	turnsLost atomic.Int32
 	keys      atomic.Uint64 // A Bloom filter of the refused keys, so that Hash still sends other keys to this endpoint.
@@ -82,7 +82,7 @@ func (r *refusals) forget() {
 
 func (k Key) bit() uint64 { return 1 << (k % 64) }
 
-// losesTurn reports whether refusals keep a client with this key from the endpoint.
+// losesTurn reports whether the penalty makes a client with this key go to another endpoint.
 func (r *refusals) losesTurn(key Key) bool {
 	if r.turnsLost.Load() <= 0 {
 		return false
@@ -109,8 +109,8 @@ func (t *tier) pick(q query) *endpointState {
 	return other
 }
 
-// pickInstead picks a replacement for first among the endpoints without lost turns, and takes one lost turn off each of the others. If all
-// have lost turns, it picks at random, or returns nil to keep first if that endpoint is only slow.
+// pickInstead picks a replacement for first among the endpoints without lost turns. Each endpoint that has lost turns then has one fewer.
+// If there is no replacement, it picks at random. But if first is only slow (see isOnlySlow), it returns nil, so that first is kept.
 //
 // It ignores probations (see [outages]). Otherwise endpoints that refuse everybody could pass their clients to each other, and never to a
 // working endpoint on probation.

@@ -13,7 +13,8 @@ import (
 const (
 	// revisitEvery is the time between two rounds of Revisit. A closed port is probed in each round, which costs its server nothing.
 	revisitEvery = time.Second
-	// revisitPause is the wait after a probe has failed in any other way. Such a probe may be slow, or cause a line in the endpoint's log.
+	// revisitPause is the wait after a probe has failed for another reason than a closed port. Such a probe may be slow, or cause a line in
+	// the endpoint's log.
 	revisitPause = 5 * time.Second
 )
 

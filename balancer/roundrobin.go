@@ -10,16 +10,16 @@ import (
 // roundRobin follows a precomputed cycle in which every candidate has a number of slots according to its weight.
 type roundRobin struct {
 	candidates []candidate
-	cycle      []uint32 // indexes of candidates
-	turns      *atomic.Uint64
+	cycle      []uint32       // indexes of candidates
+	turns      *atomic.Uint64 // the position in the cycle, shared by all picks
 }
 
 const (
-	// maxCycle limits the memory of a cycle. If the sum of the weights, divided by their greatest common divisor, is larger, they are
-	// rounded: a share is then exact to about 1 in 65,536 of the whole.
+	// maxCycle limits the length of a cycle, and so its memory. Weights that would need more slots are rounded: a share is then exact to
+	// about 1 in 65,536 of the whole.
 	maxCycle = 1 << 16
-	// maxTurns limits the slots that one pick may skip before it looks at every candidate once.
-	maxTurns = 64
+	// maxSkips limits the slots that one pick may skip before it looks at every candidate once.
+	maxSkips = 64
 )
 
 func newRoundRobin(candidates []candidate, turns *atomic.Uint64) *roundRobin {
@@ -35,7 +35,7 @@ func (r *roundRobin) pick(q query) *endpointState {
 	if q.isRetry() {
 		return q.takeAny(r.candidates)
 	}
-	for range min(len(r.cycle), maxTurns) {
+	for range min(len(r.cycle), maxSkips) {
 		turn := r.turns.Add(1) % uint64(len(r.cycle))
 		e := r.candidates[r.cycle[turn]].endpoint
 		if q.available(e, e.active.Load()) && q.take(e) {
@@ -67,7 +67,8 @@ func newCycle(slots []uint32) []uint32 {
 	return cycle
 }
 
-// slotsOf returns the weights divided by their greatest common divisor, rounded to about maxCycle in total, none of them 0.
+// slotsOf returns each candidate's number of slots: its weight divided by the greatest common divisor of all weights. If that makes more
+// than maxCycle slots, they are scaled down, but not to 0.
 func slotsOf(candidates []candidate) []uint32 {
 	var divisor, sum uint64
 	for _, c := range candidates {

@@ -64,11 +64,11 @@ func (s *Search) Failed(l *Lease, err error) {
 	}
 }
 
-// costsNoTry reports whether a failed attempt does not count towards Tries.
+// costsNoTry reports whether a failed attempt leaves the remaining Tries unchanged.
 //
-// A closed port normally does not: it has seen nothing of the client and has cost no time, and a dead node leaves several closed ports. It
-// does count if Tries is 1, which asks for no other endpoint. It also counts at an ejected endpoint, which is picked only if all are down:
-// each client of a reconnect storm would otherwise dial the whole pool.
+// A closed port normally costs no try: it has seen nothing of the client and has taken no time, and a dead node leaves several closed
+// ports. It does cost one if Tries is 1, which asks for no other endpoint. It also costs one at an ejected endpoint, which is picked only
+// if all are down: each client of a reconnect storm would otherwise dial the whole pool.
 func (s *Search) costsNoTry(l *Lease, err error) bool {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		knownToBeDown := l.ejection != 0

@@ -18,7 +18,8 @@ const (
 	backupSynWait = time.Second + minSynWait
 	// congestionTime is how long an endpoint does not count as an alternative after an attempt to connect to it was overdue.
 	congestionTime = time.Second
-	// silenceTime is how long picks avoid a silent endpoint, unless it works earlier. It outlasts a probe, whose failure renews it.
+	// silenceTime is how long picks avoid a silent endpoint, unless it works earlier. It is longer than a probe's timeout, so that a failed
+	// probe can prolong the silence before it ends.
 	silenceTime = verifyTimeout + time.Second
 )
 
@@ -34,7 +35,7 @@ func (p *portState) accepted(now, took time.Duration) {
 	p.connectTime.Store(int64(took))
 }
 
-// synWait returns how long an attempt may wait before it is overdue.
+// synWait returns how long an attempt may wait before it is overdue: twice the latest connect time, within the bounds.
 func (p *portState) synWait() time.Duration {
 	return min(max(2*time.Duration(p.connectTime.Load()), minSynWait), maxSynWait)
 }
@@ -59,7 +60,7 @@ type Watch struct {
 	endpoint      *endpointState
 	picked, unfit []EndpointID
 	otherPort     bool
-	mayLeave      bool
+	mayLeave      bool // The search allows giving up on this endpoint; see [Search.Watch].
 }
 
 // Unanswered is called several times a second while the endpoint has not answered SYN. It returns ErrSilent if the attempt should end.
@@ -126,8 +127,8 @@ func (w Watch) isAlternative(e *endpointState, now time.Duration) bool {
 // beginSilence makes picks avoid the endpoint for a while.
 func (e *endpointState) beginSilence() { e.silentUntil.Store(int64(e.pool.now() + silenceTime)) }
 
-// probedInSilence ends or prolongs a silence by the result of a probe. If the probe succeeded, the endpoint may be distant, so later attempts
-// allow for the time that it took.
+// probedInSilence ends or prolongs a silence by the result of a probe. If the probe succeeded, the endpoint may be distant, so later
+// attempts allow for the time that it took.
 func (e *endpointState) probedInSilence(alive bool, took time.Duration) {
 	switch {
 	case e.silentUntil.Load() == 0: // The endpoint is not silent.

@@ -2,22 +2,22 @@ package balancer
 
 import "time"
 
-// SlowStart limits new connections to an endpoint that has just appeared or returned: for the time For it gets at most ConnectsPerSecond, as
-// long as others can take the rest. If either is 0, there is no slow start.
+// SlowStart limits the rate of new connections to an endpoint that has just appeared or returned, as long as other endpoints can take the
+// rest. For is how long the limit lasts. If either field is 0, there is no slow start.
 type SlowStart struct {
 	ConnectsPerSecond int
 	For               time.Duration
 }
 
-// burst is the size of the token bucket: it holds the connections that the rate allows in this time, but at least one.
+// burst sizes the token bucket of a slow start: it holds the connections that the rate allows in this time, but at least one.
 const burst = 100 * time.Millisecond
 
 func (s SlowStart) on() bool {
 	return s.ConnectsPerSecond > 0 && s.For > 0
 }
 
-// next takes a token for one connection, and returns the new state of the bucket and whether there was a token. spent is the whole state:
-// the time until which earlier connections have used up the rate. This is the generic cell rate algorithm (ITU-T I.371).
+// next takes a token for one connection, and returns the new state of the bucket and whether there was a token. The state is a single time,
+// spent, until which earlier connections have used up the rate. This is the generic cell rate algorithm (ITU-T I.371).
 func (s SlowStart) next(spent, now time.Duration) (after time.Duration, ok bool) {
 	step := time.Second / time.Duration(s.ConnectsPerSecond)
 	after = max(spent, now) + step

@@ -24,11 +24,11 @@ type snapshot struct {
 	lastResort *snapshot // this snapshot without the weakest exclusions; nil if all exclusions always hold
 }
 
-// member is an endpoint with the properties that may change from one snapshot to the next.
+// member is an endpoint of the pool, with those of its properties that may change from one snapshot to the next.
 type member struct {
 	Endpoint
 	state           *endpointState
-	draining        bool // drainReason manually
+	draining        bool // drained manually
 	drainReason     string
 	exclusionReason string // "" if it is not excluded
 }
@@ -45,7 +45,7 @@ func newSnapshot(p *Pool, o Options, members []member) *snapshot {
 	return snapshotFrom(WhileOthersServe, p, o, members)
 }
 
-// snapshotFrom ignores the exclusions that are less firm than minimum.
+// snapshotFrom builds a snapshot that ignores the exclusions that are less firm than minimum, and then its lastResort.
 func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snapshot {
 	s := &snapshot{
 		Options:  o,
@@ -144,7 +144,8 @@ func (s *snapshot) pick(q query) *endpointState {
 	return s.pickUnhealthy(q)
 }
 
-// pickAmong picks a healthy endpoint of these tiers, if necessary despite slow start, backoff and silence.
+// pickAmong picks a healthy endpoint of these tiers. If it finds none, it tries again without the rate limit of slow start. Then it repeats
+// both steps with the endpoints that are avoided after a recent failure (backoff) or an unanswered SYN (silence).
 func (s *snapshot) pickAmong(tiers []tier, q query) *endpointState {
 	for _, ignoreBackoff := range [...]bool{false, true} {
 		q.ignoreBackoff = ignoreBackoff || s.Strict
@@ -163,8 +164,8 @@ func (s *snapshot) pickAmong(tiers []tier, q query) *endpointState {
 	return nil
 }
 
-// pickUnhealthy picks regardless of health. Hash and First keep their order of endpoints. Otherwise the choice is random, since dead
-// endpoints have the fewest connections and the policy would prefer them.
+// pickUnhealthy picks regardless of health. First, and Hash with a key, keep their order of endpoints. Otherwise the choice is random,
+// since dead endpoints have the fewest connections and the policy would prefer them.
 func (s *snapshot) pickUnhealthy(q query) *endpointState {
 	q.ignoreHealth = true
 	if s.ranks(q.Key) {
@@ -181,7 +182,7 @@ func (s *snapshot) pickUnhealthy(q query) *endpointState {
 // hasFixedOrder reports whether a client gets its endpoint regardless of load and of refused logins.
 func (s *snapshot) hasFixedOrder() bool { return s.Strict || s.Policy == First }
 
-// ranks reports whether the policy orders the endpoints for this key, so that the pickers implement [ranking].
+// ranks reports whether the policy has a fixed preference among the endpoints for this key. The pickers then implement [ranking].
 func (s *snapshot) ranks(key Key) bool {
 	hashesKey := s.Policy == Hash && key != 0
 	return s.Policy == First || hashesKey

@@ -29,12 +29,13 @@ type EndpointStatus struct {
 
 	EMQXName string `json:"-"` // See [Endpoint].
 
-	// Cause is why it is not up, without the counts and times of Reason. So it is equal for endpoints that fail in the same way.
+	// Cause is why it is not up. Unlike Reason, it has no counts or times, so it is equal for endpoints that fail in the same way.
 	Cause string `json:"cause,omitempty"`
 
 	Contact Contact `json:"-"`
 
-	// Drained means that it is out of service on purpose: by a command, because its pod is terminating, or because it asked for it when checked.
+	// Drained means that it is out of service on purpose: by a command, because its pod is terminating, or because it has told its health
+	// check that it wants no new connections.
 	Drained bool `json:"drained,omitempty"`
 	// Excluded means that mqedge withholds new connections from it, because it is impaired, or its node lacks its hooks or is not known to
 	// be in its cluster.
@@ -46,7 +47,7 @@ type EndpointStatus struct {
 	// BusyFor is how long it has kept closing new connections without a response, while it accepted others.
 	BusyFor time.Duration `json:"-"`
 
-	// LoginsHang means that its latest logins are all overdue. AnswerSeconds is then at least their wait.
+	// LoginsHang means that its latest logins have all waited several seconds for a CONNACK. AnswerSeconds is then at least that wait.
 	LoginsHang bool `json:"-"`
 
 	DownSince time.Time `json:"down_since,omitzero"` // zero if it is up
@@ -66,7 +67,7 @@ type EndpointStatus struct {
 	AnswerSeconds  float64 `json:"answer_seconds,omitempty"`  // the median of the latest response times; 0 while too few are known
 }
 
-// Status describes the pool. The counters are read one by one, so they may disagree by the connections that are in flight.
+// Status describes the pool. The counters are read one by one while connections come and go, so they may disagree slightly.
 func (p *Pool) Status() Status {
 	s := p.current.Load()
 	status := Status{Name: p.name, Policy: s.Policy, Endpoints: make([]EndpointStatus, 0, len(s.members))}
@@ -90,9 +91,10 @@ func (p *Pool) Absent() []EndpointStatus {
 		if active == 0 {
 			continue
 		}
-		why, drained := p.drains[addr]
+		drainReason, drained := p.drains[addr]
 		absent = append(absent, EndpointStatus{
-			Address: addr, Name: e.nameOrNone(), Node: e.labelOrNone().node, Up: true, Draining: drained, Drained: drained, Reason: why, Connections: active,
+			Address: addr, Name: e.nameOrNone(), Node: e.labelOrNone().node,
+			Up: true, Draining: drained, Drained: drained, Reason: drainReason, Connections: active,
 			ConnectsTotal: e.connects.Load(), FailuresTotal: e.failures.Load(), RetriesTotal: e.retries.Load(),
 		})
 	}

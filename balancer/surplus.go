@@ -13,8 +13,8 @@ import (
 // Endpoints that have only ever failed are ignored. Unless requireAll is true, so are those that are drained, excluded, impaired or
 // unhealthy, with their connections.
 //
-// If any other endpoint cannot take its share, because it is out of use, in slow start, on probation (see [outages]) or full, there is no
-// surplus. waitsFor is then a sentence that names this endpoint.
+// If one of the remaining endpoints cannot take its share, because it is out of use, in slow start, on probation (see [outages]) or full,
+// there is no surplus. waitsFor is then a sentence that names this endpoint.
 func (p *Pool) Surplus(threshold int, requireAll bool) (surplus map[string]int, waitsFor string) {
 	s := p.current.Load()
 	counted, waitsFor := p.countedMembers(s, requireAll)
@@ -71,7 +71,7 @@ func (t totals) shareOf(m *member) float64 {
 	return 0
 }
 
-// countedMembers returns the endpoints over which Surplus spreads the connections, or else Surplus's waitsFor.
+// countedMembers returns the endpoints over which Surplus spreads the connections. If one cannot take its share, waitsFor says why.
 func (p *Pool) countedMembers(s *snapshot, requireAll bool) (counted []*member, waitsFor string) {
 	counted = make([]*member, 0, len(s.members))
 	q := query{pool: p, snapshot: s}
@@ -114,7 +114,7 @@ func (m *member) describe(predicate string) string {
 }
 
 // Misplaced reports whether a rebalance may move the connection of l. With [First], and with [Hash] and a key, that is so if the policy
-// prefers another endpoint that has capacity. In all other cases, any connection may move, and it returns true.
+// prefers another endpoint that has capacity. With other policies, or with Hash and no key, it is always true.
 func (l *Lease) Misplaced(key Key) bool {
 	if l.endpoint == nil {
 		return true
@@ -131,16 +131,16 @@ func (l *Lease) Misplaced(key Key) bool {
 			break
 		}
 		// Ignore load at first, or a client would look misplaced only because its own endpoint has a surplus.
-		home := r.first(&q, false)
-		if home == nil {
+		preferred := r.first(&q, false)
+		if preferred == nil {
 			continue
 		}
-		if home == l.endpoint {
+		if preferred == l.endpoint {
 			return false
 		}
-		// If its home is overloaded, a pick would not send the client there.
+		// If the preferred endpoint is overloaded, a pick would not send the client there.
 		wouldPick := r.first(&q, !s.Strict)
-		return wouldPick == home
+		return wouldPick == preferred
 	}
 	return false
 }

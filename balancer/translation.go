@@ -12,10 +12,10 @@ type Translation int64
 const (
 	Untried      Translation = 0  // Nothing is known.
 	Translated   Translation = 1  // The endpoint has accepted a translated client.
-	Untranslated Translation = -1 // It has refused MQTT 5, or has set its own keepalive, which MQTT 3 cannot pass on.
+	Untranslated Translation = -1 // It has refused MQTT 5, or has set its own keepalive, which an MQTT 3 client cannot be told.
 )
 
-// Translation returns the endpoint's latest SetTranslation, or Untried if that has expired or the endpoint has been down since.
+// Translation returns the value of the latest SetTranslation, or Untried if that has expired or the endpoint has been down since.
 func (l *Lease) Translation() Translation {
 	e := l.endpoint
 	setAt := e.translation.Load()

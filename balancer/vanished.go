@@ -6,8 +6,9 @@ import "time"
 // so that its result arrives before the success expires.
 const successTTL = 15 * time.Second
 
-// MayHaveVanished returns the endpoints that have connections although their hosts may be gone: those that are down, and those that
-// discovery has removed or reports as impaired. An endpoint leaves the list with its first success, before it is in use again.
+// MayHaveVanished returns the endpoints that have connections although their hosts may be gone, so that the caller can find dead
+// connections sooner. These are the endpoints that are down, and those that discovery has removed or reports as impaired. An endpoint that
+// is down leaves the list with its first success, even before it is in use again.
 func (p *Pool) MayHaveVanished() []EndpointID {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,14 +12,16 @@ import (
 const (
 	verifyTimeout = 2 * time.Second // for one probe
 	maxVerifying  = 64              // concurrent probes
-	// failedProbesThatEject is how many probes in a row must fail. Together with the client that was not served, that is enough to tell a
-	// hung endpoint from a lost packet.
+	// failedProbesThatEject is how many probes in a row must fail to eject an endpoint. Together with the client that was not served, that
+	// is enough to tell a hung endpoint from a lost packet.
 	failedProbesThatEject = 2
 )
 
 // Verify runs the probes of the passive health check until the context ends. It probes an endpoint that did not serve a client, to find out
-// whether the endpoint or the client was at fault, and ejects it if it fails. It also probes each ejected endpoint once per FailTimeout, to
-// restore it. When it returns, all goroutines that it started have ended. Only one Verify may run at a time.
+// whether the endpoint or the client was at fault, and ejects the endpoint if two probes in a row fail. It also probes each ejected
+// endpoint once per FailTimeout, to restore it. It opens no connections unless a probe is needed.
+//
+// When it returns, all goroutines that it started have ended. Only one Verify may run at a time.
 func (p *Pool) Verify(ctx context.Context, prober Prober) {
 	v := verifier{pool: p, prober: prober, slots: make(chan struct{}, maxVerifying)}
 	defer v.probes.Wait()
@@ -52,11 +54,11 @@ func (p *Pool) probeEjectedNow() {
 	p.wakeVerify()
 }
 
-// Recheck makes Verify probe the endpoints that changed selects at once, because another check has seen them stop or start. Only the probes
+// Recheck makes Verify probe the selected endpoints at once, because another check has seen them stop or start. Recheck itself does not
 // change their health.
-func (p *Pool) Recheck(changed func(Endpoint) bool) {
+func (p *Pool) Recheck(selected func(Endpoint) bool) {
 	for _, m := range p.current.Load().members {
-		if changed(m.Endpoint) {
+		if selected(m.Endpoint) {
 			m.state.makeProbeDue()
 			m.state.requestProbe()
 		}
@@ -139,7 +141,8 @@ func (v *verifier) verify(ctx context.Context, e *endpointState) {
 	}
 }
 
-// requestProbe makes Verify probe the endpoint. A pool's only endpoint is never ejected, but the result may still explain its failures.
+// requestProbe makes Verify probe the endpoint, unless passive health is off. A pool's only endpoint is probed too: it is never ejected,
+// but the result may explain its failures.
 func (e *endpointState) requestProbe() {
 	if !e.pool.current.Load().countsFailuresOf(e) {
 		return
@@ -163,7 +166,7 @@ func (e *endpointState) probeSucceeded(ejection uint32) {
 }
 
 // probeFailed counts a failed probe, which started at began. It reports whether that ejected the endpoint, and why. Two failures in a row
-// eject an endpoint unless it is the only one. Beyond MaxEjected they do so only if another endpoint is seen to work.
+// eject an endpoint unless it is the only one. If that would exceed MaxEjected, another endpoint must also be seen to work.
 func (e *endpointState) probeFailed(err error, began time.Duration) (reason string, ejected bool) {
 	e.pool.ejecting.Lock()
 	defer e.pool.ejecting.Unlock()

@@ -3,7 +3,7 @@ package balancer
 import "slices"
 
 // The endpoints of [Pool.WantLogin] get at least one of every wantedEvery new clients. They may be refusing everybody, so that share is
-// well below the third that round robin gives each of three nodes.
+// small: round robin would give each of three nodes a third.
 const wantedEvery = 8
 
 // WantLogin sends the next new client, and then every eighth, to one of the primary endpoints with these addresses, whatever their load and
