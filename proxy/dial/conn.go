@@ -20,7 +20,7 @@ type Conn struct {
 	net.Conn // tcp, or TLS over it
 	tcp      *relay.Conn
 	source   ports.Use
-	addr     string // as dialled
+	addr     string // host:port as the caller gave it; the host may be a name
 }
 
 // Close ends the connection so that everything written arrives.
@@ -49,7 +49,7 @@ func (c *Conn) ResetWhen(ctx context.Context) (stop func() bool) {
 // PeerClosed reports whether the endpoint is known to have closed the connection.
 func (c *Conn) PeerClosed() bool { return c.tcp.PeerClosed() }
 
-// Fail ends a connection after an error. It resets the connection if the error means that this side stopped waiting.
+// Fail ends a connection after an error: with Reset after a timeout or a cancellation, and otherwise with Close.
 func (c *Conn) Fail(err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) || isAborted(err) {
 		c.Reset()
@@ -58,7 +58,7 @@ func (c *Conn) Fail(err error) {
 	c.Close()
 }
 
-// Commit passes the connection on to a relay. The caller releases the source port when the connection has been closed.
+// Commit gives the connection and its source port to the caller, for relaying. The caller releases the port after closing the connection.
 func (c *Conn) Commit() (net.Conn, ports.Use) {
 	c.tcp.Commit()
 	source := c.source

@@ -53,7 +53,7 @@ func (d *Dialer) connectOffLoop(client *relay.Conn, deadline time.Time, connect 
 	return c, nil
 }
 
-// connect makes the TCP connection to the first address of addr that accepts.
+// connect resolves addr, and makes the TCP connection to the first of its addresses that accepts. It blocks.
 func (d *Dialer) connect(ctx context.Context, addr string) (Conn, error) {
 	if d.Names == nil {
 		once := *d
@@ -148,6 +148,7 @@ func moreUseful(previous, err error) error {
 	return err
 }
 
+// usefulness ranks an error by how much it says about the endpoint. An ordinary error, such as a refusal, has the rank 3.
 func usefulness(err error) int {
 	switch {
 	case errors.Is(err, balancer.ErrSilent): // The address may still work.

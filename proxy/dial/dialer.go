@@ -45,10 +45,10 @@ func (d *Dialer) Watched(w *balancer.Watch) Dialer {
 	return dialer
 }
 
-// ProxyVersion returns [Dialer].Proxy for a value of send_proxy.
+// ProxyVersion converts a value of the setting send_proxy, such as "v2", for [Dialer].Proxy.
 func ProxyVersion(name string) byte { return map[string]byte{"v1": 1, "v2": 2}[name] }
 
-// Header makes the PROXY header about a client.
+// Header writes the PROXY header that describes a client.
 type Header interface {
 	AppendProxyHeader(dst []byte, version byte) []byte
 }
@@ -145,8 +145,7 @@ func (d *Dialer) Connect(ctx context.Context, addr string) (*Conn, error) {
 	return &c, nil
 }
 
-// Start sends the PROXY header and performs the TLS handshake, if any, within the deadline of c. After an error the caller must still end
-// c.
+// Start sends the PROXY header and performs the TLS handshake, if any, within the deadline of c. It does not close c after an error.
 func (d *Dialer) Start(c *Conn, header []byte) error { return c.start(d, nil, header) }
 
 // dial implements DialFor, and Dial if r is nil.

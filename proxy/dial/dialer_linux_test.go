@@ -50,7 +50,7 @@ func (n *named) age(d time.Duration) {
 	n.Names.mu.Lock()
 	defer n.Names.mu.Unlock()
 	e := n.Names.known[host]
-	e.queried = e.queried.Add(-d)
+	e.queriedAt = e.queriedAt.Add(-d)
 }
 
 func (n *named) mustReach(t *testing.T, reach reachFunc) {

@@ -59,8 +59,8 @@ func Outcome(err error) balancer.Outcome {
 	return balancer.ConnectFailed
 }
 
-// IsLimit reports whether operators have to look for the cause of an error on this host. That is so for the errors of
-// [IsLocal], except those of the resolver, and if this host has no address from which to reach the endpoint.
+// IsLimit reports whether an error is due to a limit of this host, so that operators have to look for its cause there. That includes the
+// errors of [IsLocal] except DNS errors, and the lack of a local address from which to reach the endpoint.
 func IsLimit(err error) bool {
 	_, lookup := errors.AsType[*net.DNSError](err)
 	return !lookup && IsLocal(err) || isAny(err, errNoAddress, ports.ErrFamily)

@@ -39,12 +39,12 @@ type Names struct {
 }
 
 type cacheEntry struct {
-	source    *resolve.Name
-	addresses []netip.Addr
-	queried   time.Time     // when the last query ended
-	err       error         // from the last query
-	pending   chan struct{} // closed when the current query ends; nil if there is none
-	began     time.Time     // when the current query began
+	source       *resolve.Name // makes the queries
+	addresses    []netip.Addr
+	queriedAt    time.Time     // when the last query ended
+	err          error         // from the last query
+	pending      chan struct{} // closed when the current query ends; nil if there is none
+	pendingSince time.Time     // when the current query began
 }
 
 // NewNames returns an empty cache. onChange may be nil. It is called when a name can no longer be resolved, so that
@@ -89,8 +89,8 @@ func (n *Names) Prefetch(host string) {
 	}
 }
 
-// Stale returns the error of the latest query for a host whose previous addresses are still in use, or nil. It repeats a failed query in the
-// background, because without new connections nothing else would notice that the resolver works again.
+// Stale returns the error of the latest query for a host whose previous addresses are still in use, or nil. It repeats a failed query in
+// the background, because without new connections nothing else would notice that the resolver works again.
 func (n *Names) Stale(host string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -98,7 +98,7 @@ func (n *Names) Stale(host string) error {
 	if e == nil || len(e.addresses) == 0 {
 		return nil
 	}
-	if e.err != nil && time.Since(e.queried) >= cacheTTL && n.ctx.Err() == nil {
+	if e.err != nil && time.Since(e.queriedAt) >= cacheTTL && n.ctx.Err() == nil {
 		n.beginQuery(host, e)
 	}
 	return e.err
@@ -130,7 +130,7 @@ func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) (
 	if e == nil {
 		e = n.add(host, nil)
 	}
-	switch age := time.Since(e.queried); {
+	switch age := time.Since(e.queriedAt); {
 	case len(e.addresses) > 0 && age < maxAge:
 		return e.addresses, nil
 	case len(e.addresses) == 0 && age < failureTTL:
@@ -145,7 +145,7 @@ func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) (
 			return e.addresses, nil // Do not wait: the last query failed, so this one may well time out.
 		}
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, e.began.Add(staleWait))
+		ctx, cancel = context.WithDeadline(ctx, e.pendingSince.Add(staleWait))
 		defer cancel()
 	}
 	n.mu.Unlock()
@@ -166,7 +166,7 @@ func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) (
 // beginQuery starts a query unless one is pending. n.mu is held.
 func (n *Names) beginQuery(host string, e *cacheEntry) {
 	if e.pending == nil {
-		e.pending, e.began = make(chan struct{}), time.Now()
+		e.pending, e.pendingSince = make(chan struct{}), time.Now()
 		n.queries.Go(func() { n.query(host, e) })
 	}
 }
@@ -180,7 +180,7 @@ func (n *Names) query(host string, e *cacheEntry) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	close(e.pending)
-	e.queried, e.pending = time.Now(), nil
+	e.queriedAt, e.pending = time.Now(), nil
 }
 
 // store copies the current answer to e. It calls onChange if queries for a name with addresses have begun to fail, or work again.
@@ -191,7 +191,8 @@ func (n *Names) store(host string, e *cacheEntry) {
 	e.addresses, e.err = addresses, err
 	hasAddresses := len(e.addresses) > 0
 	n.mu.Unlock()
-	if n.onChange != nil && n.ctx.Err() == nil && hasAddresses && (err == nil) != (previousErr == nil) {
+	failedOrRecovered := (err == nil) != (previousErr == nil)
+	if n.onChange != nil && n.ctx.Err() == nil && hasAddresses && failedOrRecovered {
 		n.onChange(host, err)
 	}
 }
@@ -224,7 +225,7 @@ func (n *Names) alternatives(ctx context.Context, addr string, err error) []neti
 		return nil
 	}
 	if n.isOutdated(addr, err) {
-		n.addresses(ctx, addr, failureTTL) // After a failure the known addresses remain.
+		n.addresses(ctx, addr, failureTTL) // This refreshes e.source, which keeps its addresses if the query fails.
 	}
 	return withPort(e.source.AwaitLate(ctx), port)
 }
@@ -241,17 +242,16 @@ func (n *Names) soleAddress(addr string) (netip.AddrPort, bool) {
 		return netip.AddrPortFrom(to.Addr().Unmap(), to.Port()), true
 	}
 	e, port := n.cached(addr)
-	if len(e.addresses) != 1 || time.Since(e.queried) >= cacheTTL {
+	if len(e.addresses) != 1 || time.Since(e.queriedAt) >= cacheTTL {
 		return netip.AddrPort{}, false
 	}
 	return netip.AddrPortFrom(e.addresses[0].Unmap(), port), true
 }
 
-// isOutdated reports whether addr is a name that should be resolved again, because its addresses failed with err. n
-// may be nil.
+// isOutdated reports whether addr is a name that should be resolved again, because its addresses failed with err. n may be nil.
 func (n *Names) isOutdated(addr string, err error) bool {
 	e, _ := n.cached(addr)
-	return len(e.addresses) > 0 && time.Since(e.queried) >= failureTTL && !IsLocal(err)
+	return len(e.addresses) > 0 && time.Since(e.queriedAt) >= failureTTL && !IsLocal(err)
 }
 
 // cached returns a copy of the entry for the host of addr, or a zero entry, and the port. n may be nil.

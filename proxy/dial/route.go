@@ -21,10 +21,10 @@ func noRoute(err error) error { return markedError{err, balancer.ErrNoRoute} }
 // explain adds a remedy to the error of a failed connect, and marks it with noRoute if this host cannot reach the address at all. The
 // kernel returns EADDRNOTAVAIL both for a lack of ports and for a lack of source addresses, so explain has to tell them apart.
 func explain(err error, to netip.AddrPort) error {
-	sourcesExhausted := errors.Is(err, ports.ErrNone)
+	sourcesExhausted := errors.Is(err, ports.ErrNone) // None of the configured source_addresses can be used.
 	noPortOrAddress := !sourcesExhausted && errors.Is(err, syscall.EADDRNOTAVAIL)
-	sourceIsGone := sourcesExhausted && isBindError(err)
-	noSourceFits := errors.Is(err, ports.ErrFamily)
+	sourceIsGone := sourcesExhausted && isBindError(err) // The host no longer has one of those addresses.
+	noSourceFits := errors.Is(err, ports.ErrFamily)      // All source_addresses are of the other IP version.
 	mayLackAddress := noPortOrAddress || sourceIsGone || noSourceFits
 	switch {
 	case errors.Is(err, syscall.EAFNOSUPPORT), mayLackAddress && lacksAddressFor(to):
