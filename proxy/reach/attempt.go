@@ -17,7 +17,7 @@ const probeAfter = 3 * time.Second
 // Response is what an endpoint has sent after CONNECT.
 type Response struct {
 	mqtt.Connack
-	Complete bool   // Connack is valid. A packet that exceeds the maximum is passed on without being parsed.
+	Complete bool   // Connack is valid. A packet that exceeds [Login].MaxResponse is passed on unparsed instead.
 	Bytes    []byte // All that was read, for the client.
 
 	Translated bool // The endpoint was sent [Login].Translated, so Bytes are MQTT 5.
@@ -125,8 +125,8 @@ func (l *Login) readConnack() (r Response, err error) {
 	return r, err
 }
 
-// Read waits for the response to CONNECT. Every few seconds without one, it tells the pool, which probes the endpoint and sends it fewer
-// clients. The wait ends at the login's timeout, or earlier if the probes eject the endpoint or the client leaves.
+// Read waits for the response to CONNECT. After every few seconds without a response, it tells the pool, which probes the endpoint and
+// sends it fewer clients. The wait ends at the login's timeout, or earlier if the probes eject the endpoint or the client leaves.
 func (a *attempt) Read(b []byte) (int, error) {
 	for {
 		a.conn.SetReadDeadline(time.Now().Add(a.login.nextReadTimeout()))
@@ -160,7 +160,7 @@ func (a *attempt) Write(b []byte) (int, error) {
 func (a *attempt) sendConnect(unsent []byte) error {
 	a.connectSent = true
 	_, err := a.Write(append(unsent, a.connect...))
-	if err != nil && len(a.connect) > 0 { // CONNECT may be the cause.
+	if err != nil && len(a.connect) > 0 { // The endpoint may have closed because of this client's CONNECT.
 		return closedEarly(err)
 	}
 	return err

@@ -57,8 +57,8 @@ func (l *Login) blameOrDefer(err error, lasted time.Duration) {
 	a.lease = balancer.Lease{}
 }
 
-// refusedClient identifies the client, so that the pool counts its repeated failures only once. Until CONNECT is sent, it uses the IP
-// address instead of the client id, because browsers make up a new id for each attempt.
+// refusedClient returns the key under which the pool counts a client's repeated failures only once. That is the client id if the endpoint
+// has been sent it in CONNECT, and otherwise the IP address. Browsers make up a new id for each attempt, and would count as many clients.
 func (l *Login) refusedClient() balancer.Key {
 	if l.ClientKey != 0 && l.current.connectSent {
 		return l.ClientKey
@@ -79,8 +79,8 @@ func isCauseAmbiguous(err error) bool {
 	return noValidResponse || hasAnswered(err)
 }
 
-// isDueToClient reports whether a refusal is known to be due to the client's behaviour. EMQX answers 0x89 to clients that
-// reconnect faster than it can clean up, and 0x97 when the quota of a tenant or of the licence is used up. Only MQTT 5 has these codes.
+// isDueToClient reports whether a refusal is known to be due to the client's behaviour. EMQX answers Server Busy to clients that reconnect
+// faster than it can clean up, and Quota Exceeded when the quota of a tenant or of the licence is used up. Only MQTT 5 has these codes.
 func isDueToClient(d *Declined) bool {
 	if d.Level != mqtt.Level5 {
 		return false

@@ -28,8 +28,8 @@ var (
 
 // Declined is the error for a CONNACK that refuses the client, if another endpoint might still accept it.
 type Declined struct {
-	Level, Code byte // The protocol level, and the reason code of the CONNACK.
-	Response    []byte
+	Level, Code byte   // The protocol level, and the reason code of the CONNACK.
+	Response    []byte // The CONNACK as it was read.
 }
 
 func (d *Declined) Error() string {
@@ -40,7 +40,7 @@ func (d *Declined) Error() string {
 type Error struct {
 	upstream, addr string
 	err            error
-	tried          int
+	tried          int  // How many endpoints have failed.
 	alike          bool // All failed in the same way.
 }
 

@@ -30,7 +30,7 @@ const (
 	// StaleAfter is how long a CONNECT may be delayed before mqedge checks that its client still waits. The client may have given up and
 	// connected again, and its old CONNECT would then close the new connection (MQTT-3.1.4-3).
 	StaleAfter = 100 * time.Millisecond
-	// retryGrace is how long, in addition to [Login].Timeout, a login may begin further attempts.
+	// A login begins no further attempt once it has lasted [Login].Timeout plus retryGrace; see [Login.isTooLateForAnother].
 	retryGrace = 5 * time.Second
 )
 
@@ -83,10 +83,10 @@ type Login struct {
 	Buffer      []byte       // Receives the response if it is large enough. It may be nil.
 
 	current        attempt
-	began          time.Time     // When the first attempt began.
+	searchBegan    time.Time
 	extension      time.Duration // How long a response was awaited beyond Timeout.
-	started        time.Time     // When the current attempt began.
-	suspects       []suspect     // Failed attempts for which the blame is not decided yet.
+	attemptBegan   time.Time
+	suspects       []suspect // Failed attempts for which the blame is not decided yet.
 	failed         []accesslog.Attempt
 	authenticating bool // The client has got an AUTH packet, so no other endpoint can serve it.
 
@@ -105,7 +105,7 @@ type Endpoint struct {
 	Unread      []byte // What has followed the response to the Upgrade. It is empty if there was a CONNECT.
 }
 
-// Release returns the source port and the lease of a closed connection, without a verdict on the endpoint's health.
+// Release releases the source port and the lease of a closed connection, without affecting the endpoint's health.
 func (e *Endpoint) Release() {
 	e.Source.Release()
 	e.Lease.Done(balancer.Broken)
@@ -114,7 +114,7 @@ func (e *Endpoint) Release() {
 // Run tries endpoints until one accepts the connection and, if there is a CONNECT, responds to it. The error is an [*Error] if all that
 // were tried have failed. Otherwise it is [balancer.ErrNoEndpoint], [ErrCanceled], [ErrClientLeft] or [ErrClientSilent].
 func (l *Login) Run() (Endpoint, Response, error) {
-	l.Search.Harmless = l.Takeover != nil // A live move continues with the next endpoint.
+	l.Search.Harmless = l.Takeover != nil // The client does not notice a refusal in a live move.
 	l.Search.NoRetry = len(l.Connect) == 0 || l.OneEndpoint || l.Search.Tries == 1
 	e, r, err := l.tryEach()
 	accepted := err == nil && r.Complete && r.ReasonCode == 0
@@ -124,7 +124,7 @@ func (l *Login) Run() (Endpoint, Response, error) {
 	return e, r, err
 }
 
-// Abandon releases what Run still holds after it has panicked, without a verdict on any endpoint. After a Run that has returned it does nothing.
+// Abandon releases what Run still holds after it has panicked, without blaming any endpoint. After a Run that has returned it does nothing.
 func (l *Login) Abandon() {
 	a := &l.current
 	if a.conn.Conn != nil {
@@ -140,12 +140,12 @@ func (l *Login) Abandon() {
 func (l *Login) Failed() []accesslog.Attempt { return l.failed }
 
 // Started returns when the last attempt of Run began.
-func (l *Login) Started() time.Time { return l.started }
+func (l *Login) Started() time.Time { return l.attemptBegan }
 
 // tryEach tries one endpoint after the other, until one has served the client, the client is gone, or no other may be tried.
 func (l *Login) tryEach() (Endpoint, Response, error) {
 	a := &l.current
-	l.began = time.Now()
+	l.searchBegan = time.Now()
 	var last *Error
 	for !l.Caller.Canceled() {
 		lease, err := l.Search.Next(l.Upstream)
@@ -159,12 +159,12 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 			l.suspects[i].checkForStall(&lease)
 		}
 		*a = attempt{lease: lease, login: l}
-		l.started = time.Now()
+		l.attemptBegan = time.Now()
 		r, err := l.try()
 		if err == nil {
 			return a.commit(), r, nil
 		}
-		lasted := time.Since(l.started)
+		lasted := time.Since(l.attemptBegan)
 		l.failed = append(l.failed, accesslog.Attempt{
 			Addr: lease.Addr(), Name: lease.Name(), Node: lease.Node(), ConnectTime: a.connectTime, Failed: true, Lasted: lasted,
 		})
@@ -200,8 +200,8 @@ func (l *Login) Frame(packet []byte) []byte {
 	return packet
 }
 
-// logIn connects to the endpoint of the current attempt, and waits for the response to a CONNECT, if there is one. After an error the connection
-// is closed, except after errNoSession: the caller has to log out then.
+// logIn connects to the endpoint of the current attempt, and waits for the response to a CONNECT, if there is one. After an error the
+// connection is closed, except after errNoSession: the caller has to log out then.
 func (l *Login) logIn(connect []byte, level byte) (Response, error) {
 	a := &l.current
 	addr := l.address()
@@ -275,7 +275,7 @@ func (l *Login) isConnectStale() bool {
 	if len(l.current.connect) == 0 {
 		return false
 	}
-	return time.Since(l.began) > StaleAfter && l.Client.Left()
+	return time.Since(l.searchBegan) > StaleAfter && l.Client.Left()
 }
 
 // upgrade requests a WebSocket from the endpoint.

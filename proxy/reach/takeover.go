@@ -13,7 +13,8 @@ import (
 // Takeover is the live move for which a [Login] runs: the client stays connected to mqedge, while its CONNECT is sent to another node to
 // take its session over. An endpoint that does not find the session has failed. Package livemove implements this interface.
 type Takeover interface {
-	// Hold is called before each CONNECT. It waits until the session may be taken over, or else returns false, which ends the search.
+	// Hold is called before each CONNECT. It waits until the client's packets are held back, so that the session may be taken over. If it
+	// returns false, the search ends.
 	Hold() bool
 	// Failed reports a CONNECT that has not taken the session over; see [takeover.Move.Failed]. leftEmpty means that the CONNECT has
 	// created an empty session on the endpoint, which could not be discarded.
@@ -60,8 +61,8 @@ func (l *Login) undoEmptyLogin(r Response) error {
 	return errNoSession
 }
 
-// reportFailedTakeover tells the move why the endpoint has not accepted CONNECT. It returns the error of the attempt, which is ErrCanceled if
-// the caller has caused the failure.
+// reportFailedTakeover tells the move why the endpoint has not accepted CONNECT. It returns the error of the attempt, which is ErrCanceled
+// if the caller has caused the failure.
 func (l *Login) reportFailedTakeover(err error) error {
 	reason := takeover.TimedOut
 	switch {
@@ -95,8 +96,8 @@ func (l *Login) hold() error {
 	return a.conn.SetWriteDeadline(time.Now().Add(l.Timeout))
 }
 
-// discard ends the empty session that a login has created, by a clean login and a logout, and reports whether that worked. Otherwise the
-// client would later be told that its session is present.
+// discard ends the empty session that a login has created, by logging in with Clean Start and out again. It reports whether that worked.
+// If the session stayed, the client would later be told that its session is present.
 func (l *Login) discard(lease balancer.Lease) bool {
 	connect := l.Takeover.CleanConnect()
 	if connect == nil {
@@ -119,7 +120,7 @@ func (l *Login) PublishWill(lease balancer.Lease, resumes bool) {
 	c := &extra.current.conn
 	defer c.Close()
 	madeEmptySession := resumes && !r.SessionPresent
-	if madeEmptySession { // End that session by a clean login, which publishes the will. A DISCONNECT would discard the will.
+	if madeEmptySession { // End that session with Clean Start, which publishes the will. A DISCONNECT would discard the will.
 		c.SetDeadline(time.Now().Add(logoutTimeout))
 		c.CloseWrite()
 		io.Copy(io.Discard, c)
@@ -127,11 +128,11 @@ func (l *Login) PublishWill(lease balancer.Lease, resumes bool) {
 	}
 }
 
-// extraLogin logs in at one endpoint with a copy of l, without affecting the endpoint's health. If the endpoint accepts, the caller has to
-// close the connection of the returned copy.
+// extraLogin logs in at one endpoint with a copy of l, and does not report to the pool whether that worked. If the endpoint accepts, the
+// caller has to close the connection of the returned copy.
 func (l Login) extraLogin(lease balancer.Lease, connect []byte) (_ *Login, r Response, accepted bool) {
 	l.Takeover = nil
-	l.began = time.Now()
+	l.searchBegan = time.Now()
 	l.current = attempt{lease: lease, login: &l, connect: connect, level: l.Level}
 	err := l.connect(l.Dialer, l.address())
 	if err != nil {

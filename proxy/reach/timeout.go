@@ -4,8 +4,8 @@ import "time"
 
 // keepsWaiting is called every few seconds while the current endpoint has not responded to CONNECT. It reports whether to go on waiting.
 //
-// After [Login].Timeout, the wait is extended up to MaxTimeout as long as no other endpoint would be faster. Starting again would then lose
-// the progress of this login, and add to the load on whatever slows all endpoints, such as an authentication database.
+// After [Login].Timeout, the wait is extended up to MaxTimeout as long as no other endpoint would be faster. Starting again elsewhere would
+// only lose the progress of this login, and add to the load on whatever slows all endpoints, such as an authentication database.
 func (l *Login) keepsWaiting() bool {
 	a := &l.current
 	waited := time.Since(a.waitingSince)
@@ -31,5 +31,5 @@ func (l *Login) nextReadTimeout() time.Duration {
 
 // isTooLateForAnother reports whether it is too late to try another endpoint. The extension of a wait beyond Timeout does not count.
 func (l *Login) isTooLateForAnother() bool {
-	return time.Since(l.began)-l.extension > l.Timeout+retryGrace
+	return time.Since(l.searchBegan)-l.extension > l.Timeout+retryGrace
 }

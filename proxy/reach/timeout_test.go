@@ -61,7 +61,7 @@ func TestALoginWaitsLongerOnlyIfNoOtherEndpointWouldBeFaster(t *testing.T) {
 					})
 				}
 				start := time.Now()
-				l := &Login{Timeout: usual, MaxTimeout: c.limit, MaxResponse: 100, began: start.Add(-c.before)}
+				l := &Login{Timeout: usual, MaxTimeout: c.limit, MaxResponse: 100, searchBegan: start.Add(-c.before)}
 				hangAt(t, take(0), l)
 				if waited := time.Since(start); waited != c.want {
 					t.Errorf("it waited for %v, want %v", waited, c.want)

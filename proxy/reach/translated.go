@@ -77,7 +77,8 @@ func (l *Login) fallBack(ruledOut bool) (Response, error) {
 	return r, err
 }
 
-// logOut ends a login so that no will is published. It discards a new session, or the next login would be told that its session is present.
+// logOut ends a login with DISCONNECT, so that no will is published. With MQTT 5 it also ends a session that this login has created, or the
+// next login would be told that its session is present.
 func (l *Login) logOut(r Response) {
 	a := &l.current
 	defer a.conn.Close()
