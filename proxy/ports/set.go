@@ -17,7 +17,7 @@ var (
 	ErrFamily = errors.New("no source address is of this endpoint's family")
 )
 
-// failedPause is how long a pair is not used after the kernel has found no port for it. Such a failure is expensive, because the kernel
+// failedPause is how long a [pair] is not used after the kernel has found no port for it. Such a failure is expensive, because the kernel
 // tries all ports of the range, some 30,000.
 const failedPause = time.Second
 
@@ -82,9 +82,9 @@ func (s *Set) rebuildPairs(e *endpoint, to netip.AddrPort) {
 // Use is one connection's reservation of a port at a source address. The zero Use reserves nothing. Call Release on one copy only.
 type Use struct{ pair *pair }
 
-// Take reserves a port for a connection to an endpoint, at the source address of its family with the fewest
-// connections to it. Without sources it returns the zero Use: the kernel chooses. The error is ErrFamily, or ErrNone,
-// which wraps the latest error of the kernel if there was one.
+// Take reserves a port for a connection to an endpoint. Among the sources of the same IP version, it chooses the one with the fewest
+// connections to that endpoint. If the set has no sources, it returns the zero Use, and the kernel chooses. The error is ErrFamily, or
+// ErrNone, which wraps the latest error of the kernel if there was one.
 func (s *Set) Take(to netip.AddrPort, now time.Time) (Use, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,7 +174,7 @@ func (u *Use) Release() {
 	u.pair = nil
 }
 
-// Failed is Release for a connect for which the kernel had no port or address. Take then skips this source for this endpoint for a second.
+// Failed is like Release, after the kernel has found no port or address. Take then skips this source for this endpoint for a second.
 func (u *Use) Failed(err error, now time.Time) {
 	if u.pair == nil {
 		return
@@ -186,14 +186,14 @@ func (u *Use) Failed(err error, now time.Time) {
 	u.Release()
 }
 
-// Pair is the use of a source address for an endpoint.
+// Pair says how many ports one source address uses for one endpoint.
 type Pair struct {
 	Source   netip.Addr
 	Endpoint netip.AddrPort
 	Used     int // ports in use
 }
 
-// Pairs returns the pairs of the endpoints that have connections or were dialled recently, for the metrics. It forgets the other endpoints.
+// Pairs returns the pairs of the endpoints that have connections or were dialled recently. The set forgets the other endpoints.
 func (s *Set) Pairs() []Pair {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,7 +201,8 @@ func (s *Set) Pairs() []Pair {
 	var out []Pair
 	for to, e := range s.endpoints {
 		for _, p := range e.pairs {
-			if p.configured && p.source.Is4() == to.Addr().Is4() || p.used > 0 {
+			usable := p.configured && p.source.Is4() == to.Addr().Is4()
+			if usable || p.used > 0 {
 				out = append(out, Pair{p.source, to, p.used})
 			}
 		}
@@ -213,7 +214,7 @@ func (s *Set) Pairs() []Pair {
 }
 
 // sweep removes the endpoints that have no connections and were not dialled since the last sweep. It also runs before an endpoint is added,
-// so that the map does not grow when host names resolve to new addresses.
+// so that the map does not keep growing when host names resolve to new addresses.
 func (s *Set) sweep() {
 	for to, e := range s.endpoints {
 		if !e.dialled && !slices.ContainsFunc(e.pairs, func(p *pair) bool { return p.used > 0 }) {
