@@ -6,26 +6,27 @@ import "time"
 // free again after the TLS handshake.
 const ConnectionMemory = 48 << 10
 
-// Clients says who connects to a listening socket. That decides how much of the reserve for EMQX's hooks its connections may use; see
-// [Budget.ReserveForHooks].
+// Clients says who connects to a listening socket. That decides how much its connections may use of the reserve, the memory and files that
+// are kept free for EMQX's hook calls; see [Budget.ReserveForHooks].
 type Clients uint8
 
 const (
-	// NoHooks never get the reserve.
+	// NoHooks are ordinary clients. They never get the reserve.
 	NoHooks Clients = iota
 	// Calls are gRPC connections that are not known to be for hooks. They get a quarter of the reserve.
 	Calls
 	// SomeHooks may or may not speak gRPC. If nothing else is free, they get 3/4 of the reserve until their protocol is known.
 	SomeHooks
-	// OnlyHooks get the whole reserve.
+	// OnlyHooks are gRPC connections to a listener that serves hooks. They get the whole reserve.
 	OnlyHooks
 	// SomeChecks are like NoHooks, but may be health checks of a load balancer. In a shortage they get [OnlyToAnswer].
 	SomeChecks
 )
 
 const (
-	// minShortage is how long no connection must have fitted before connections get [OnlyToAnswer]. Answering health checks means refusing
-	// the clients that wait in the same accept queue, so a brief burst of handshakes or of garbage on the heap must not cause it.
+	// minShortage is how long the budget must have been full before connections get [OnlyToAnswer]. Answering health checks means refusing
+	// the clients in the same accept queue. So it must not start while memory is only briefly taken, by a burst of handshakes or by heap
+	// garbage that is not collected yet.
 	minShortage = 500 * time.Millisecond
 	// The limit on connections with [OnlyToAnswer] is the capacity in connections divided by answeringDivisor, within these bounds. Their
 	// files fit into the margin that edge/limits leaves out of its measurements.
@@ -33,7 +34,8 @@ const (
 	minAnswering, maxAnswering = 8, 64
 )
 
-// cost returns what a new connection is charged. It needs a second file for its endpoint, except with gRPC, which shares those connections.
+// cost returns what a new connection is charged. It needs a second file for its endpoint, except with gRPC, whose clients share the
+// connections to the endpoints.
 func (c Clients) cost() Amount {
 	if c == Calls || c == OnlyHooks {
 		return Amount{ConnectionMemory, 1}
@@ -61,7 +63,8 @@ type Waiter interface {
 	Wake()
 }
 
-// Admit returns whether w may accept a connection. After Wait, w is woken once when it may, unless [Budget.Forget] is called.
+// Admit returns whether w may accept a connection. If the result is Wait, w.Wake is called once when there is capacity, unless
+// [Budget.Forget] is called first.
 func (b *Budget) Admit(c Clients, w Waiter) Admission {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -95,7 +98,7 @@ func (b *Budget) Answering() {
 	b.answering++
 }
 
-// Answered undoes Answering.
+// Answered is called when a connection with [OnlyToAnswer] is closed.
 func (b *Budget) Answered() {
 	b.mu.Lock()
 	b.answering--
@@ -147,7 +150,8 @@ func (b *Budget) Ample() bool {
 	return b.freeForClients().covers(b.measured.Limit.quarters(1))
 }
 
-// Full reports whether clients would not fit even if no connection were being set up. That tells a shortage from a burst of handshakes.
+// Full reports whether a new client would not fit even if no connection were being set up. Unlike Exhausted, it ignores a mere burst of
+// handshakes.
 func (b *Budget) Full() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -159,6 +163,7 @@ func (b *Budget) full() bool {
 	return !b.freeForClients().plus(Amount{starting * cost.Memory, starting * cost.Files}).covers(cost)
 }
 
+// admission applies the rules that the values of [Clients] describe. b.mu is held.
 func (b *Budget) admission(c Clients) Admission {
 	free, cost := b.free(Connection), c.cost()
 	switch {

@@ -12,6 +12,9 @@ import (
 // Unlimited is the amount of a resource that has no limit. Sums of a few of them do not overflow.
 const Unlimited = 1 << 56
 
+// Each [Use] may hold only a share of what is free. These are how many quarters of that share Take and TakeSpare may fill.
+const wholeShare, spareShare = 4, 3
+
 // ErrUsedUp is the error of work that was refused because it did not fit into the budget.
 var ErrUsedUp = errors.New("the budget for memory and open files is used up; raise the limits of the process, or spread the load over more edges")
 
@@ -43,7 +46,7 @@ type Budget struct {
 	written            int64        // bytes written to sockets since the measurement
 	fullSince          time.Time    // when a measurement first found that no connection fits; zero if one does
 	inShortage         bool         // no connection has fitted for minShortage
-	answering          int64        // connections with OnlyToAnswer
+	answering          int64        // open connections with [OnlyToAnswer]
 	expected           int64        // connections that the previous process has not handed over yet
 	hookUsers          int          // callers of ReserveForHooks
 	waitingFor         map[Waiter]Clients
@@ -62,8 +65,9 @@ func New() *Budget {
 	}
 }
 
-// Update replaces the last measurement, serves the requests that wait, and then wakes the waiters that may accept. It calls measure without
-// a lock, and counts in full what is charged meanwhile. It returns what is left for the connections of clients. Calls must not overlap.
+// Update takes a new measurement, grants the queued requests that now fit, and wakes the listeners that may accept again. It calls measure
+// without a lock, so charges that are made meanwhile still count afterwards. It returns what is left for the connections of clients. Calls
+// must not overlap.
 func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	b.mu.Lock()
 	total, accepted, written, starting := b.total, b.accepted, b.written, b.starting.Load()
@@ -89,7 +93,7 @@ func (b *Budget) Update(measure func() Measurement) (left Amount) {
 // Wanted receives a value when a new measurement is needed: something did not fit, or much was charged since the last one.
 func (b *Budget) Wanted() <-chan struct{} { return b.wanted }
 
-// ReserveForHooks makes clients leave a reserve until release is called. There is one reserve for all callers.
+// ReserveForHooks keeps some memory and files free for EMQX's hook calls, until release is called. All callers share one reserve.
 func (b *Budget) ReserveForHooks() (release func()) {
 	add := func(n int) {
 		b.mu.Lock()
@@ -102,10 +106,10 @@ func (b *Budget) ReserveForHooks() (release func()) {
 }
 
 // Take charges cost if it fits, and reports whether it does. The caller calls [Budget.Release] with the same cost later.
-func (b *Budget) Take(u Use, cost Amount) bool { return b.take(u, cost, 4) }
+func (b *Budget) Take(u Use, cost Amount) bool { return b.take(u, cost, wholeShare) }
 
 // TakeSpare is like Take, but stops at three quarters of u's share. It is for peers that already hold much, so that others get the rest.
-func (b *Budget) TakeSpare(u Use, cost Amount) bool { return b.take(u, cost, 3) }
+func (b *Budget) TakeSpare(u Use, cost Amount) bool { return b.take(u, cost, spareShare) }
 
 func (b *Budget) take(u Use, cost Amount, quarters int64) bool {
 	b.mu.Lock()
@@ -118,7 +122,7 @@ func (b *Budget) take(u Use, cost Amount, quarters int64) bool {
 	return true
 }
 
-// Force charges what is in use already, whether it fits or not. The caller calls [Budget.Release] with the same cost later.
+// Force charges cost even if it does not fit, for resources that are already in use. The caller calls [Budget.Release] with it later.
 func (b *Budget) Force(u Use, cost Amount) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -188,14 +192,14 @@ func (b *Budget) fits(u Use, cost Amount, quarters int64) bool {
 		share.Memory /= 2
 	}
 	if u == Backlog {
-		// Add the kernel's socket buffers: as measured, plus at worst all that was written since. They count only a quarter, because the
-		// share of backlogs is small to allow for garbage, and the kernel's buffers leave none.
+		// Add the kernel's socket buffers: as measured, plus at worst all that was written since. The share of backlogs is only a quarter
+		// of the free memory, to allow for heap garbage. The kernel's buffers leave no garbage, so they are divided by 4 to undo that.
 		held.Memory += (b.measured.Sockets + b.written) / 4
 	}
 	return (cost.Memory == 0 || held.Memory <= share.Memory) && (cost.Files == 0 || held.Files <= share.Files)
 }
 
-func (b *Budget) scarce(u Use) bool { return !b.fits(u, Amount{Memory: 1}, 4) }
+func (b *Budget) scarce(u Use) bool { return !b.fits(u, Amount{Memory: 1}, wholeShare) }
 
 func (b *Budget) add(u Use, cost Amount) {
 	b.held[u], b.total = b.held[u].plus(cost), b.total.plus(cost)

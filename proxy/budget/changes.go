@@ -2,15 +2,15 @@ package budget
 
 // The headroom is the memory that new connections must leave free, so that a changed configuration, list or CRL can still be parsed.
 const (
-	// It is at most 1/4 of the memory limit, so that a huge file does not lock clients out.
+	// The headroom is at most 1/4 of the memory limit, so that a huge file does not lock clients out.
 	maxHeadroomDivisor = 4
-	// A small list may grow, so it gets at least 1/32 of the limit or 32 MiB, whichever is less.
+	// A small list may grow, so its part of the headroom is at least 1/32 of the limit or 32 MiB, whichever is less.
 	minHeadroomDivisor = 32
 	minHeadroomCap     = 32 << 20
 )
 
-// KeepForChanges sizes the headroom. The arguments are the bytes needed to parse the configuration, and to parse the largest file that it
-// names, or 0 if it names none. Without headroom, an edge that is full of idle clients could never read a list that blocks one of them.
+// KeepForChanges sizes the headroom. configuration is the bytes needed to parse the configuration. file is the bytes needed to parse the
+// largest file that it names, or 0. Without headroom, an edge that is full of idle clients could never read a list that blocks one of them.
 func (b *Budget) KeepForChanges(configuration, file int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -51,7 +51,7 @@ func (b *Budget) Adopted() {
 	b.requestIfStale()
 }
 
-// headroom returns the memory for changed files, and the open files of [Budget.Expect].
+// headroom returns what new connections must leave free: memory for parsing changed files, and open files for [Budget.Expect].
 func (b *Budget) headroom() Amount {
 	limit, need := b.measured.Limit.Memory, b.configurationMemory+b.largestFileMemory
 	need += need / 4 // Files tend to grow, and so does the memory of clients after they were accepted.

@@ -14,7 +14,7 @@ type Meter struct {
 	use     Use
 	used    int64 // bytes in use
 	charged int64 // bytes charged to the budget; at least used
-	written int64 // bytes of Pass that the budget does not know yet
+	written int64 // bytes given to Pass and not yet reported to the budget
 	scarce  bool
 }
 
@@ -39,7 +39,7 @@ func (m *Meter) Add(n int) {
 	m.used += int64(n)
 	switch {
 	case m.used <= m.charged && m.charged-m.used <= 2*meterStep: // The advance is still within bounds.
-	case m.scarce: // Keep no advance, because Take would hand it out.
+	case m.scarce: // Keep no advance, or Take would grant it although memory is short.
 		m.update(m.used)
 	default:
 		m.update(m.used + meterStep)

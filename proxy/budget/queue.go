@@ -35,8 +35,8 @@ func (b *Budget) Await(ctx context.Context, cost Amount) bool {
 	return i < 0 // it was granted meanwhile
 }
 
-// enqueue returns nil if the queue is full. The limit ignores the charges since the last measurement, because requests queue precisely to
-// wait until those are replaced by the next measurement.
+// enqueue appends a request to the queue, or returns nil if the waiting connections would exceed the share of requests. That limit ignores
+// the charges since the last measurement, because the queue exists to wait until the next measurement replaces them.
 func (b *Budget) enqueue(cost Amount) *queued {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -53,7 +53,7 @@ func (b *Budget) enqueue(cost Amount) *queued {
 // grantQueued charges the waiting requests that fit, the oldest first.
 func (b *Budget) grantQueued() {
 	b.queue = slices.DeleteFunc(b.queue, func(q *queued) bool {
-		if !b.fits(Request, q.cost, 4) {
+		if !b.fits(Request, q.cost, wholeShare) {
 			b.requestMeasurement()
 			return false
 		}

@@ -4,7 +4,7 @@ package budget
 type Use uint8
 
 const (
-	// Connection is a client's connection. It is charged by [Budget.Accepted], and for first messages that are unusually large.
+	// Connection is a client's connection, which [Budget.Accepted] charges. An unusually large first message is charged to it as well.
 	Connection Use = iota
 	// Request is an HTTP request, or a connection to an HTTP endpoint.
 	Request
@@ -42,7 +42,7 @@ func (a Amount) growthSince(before Amount) Amount {
 	return Amount{max(a.Memory-before.Memory, 0), max(a.Files-before.Files, 0)}
 }
 
-// covers reports whether a is enough for cost. A lack of one resource does not matter to a cost that has none of it.
+// covers reports whether a is enough for cost. If cost needs none of a resource, a may even be negative in that resource.
 func (a Amount) covers(cost Amount) bool {
 	return (cost.Memory == 0 || cost.Memory <= a.Memory) && (cost.Files == 0 || cost.Files <= a.Files)
 }
@@ -57,7 +57,7 @@ const (
 	// Requests, backlogs and hooks may use an overdraft of 1/32 of the limit beyond what was measured as free. Otherwise, once connections
 	// have filled the process, nothing would be left for their traffic, or for a hook upstream that a reload adds.
 	overdraftDivisor  = 32
-	maxOverdraftFiles = 128 // half of what edge/limits leaves out of its measurements
+	maxOverdraftFiles = 128 // half of the margin of files that edge/limits does not report as free
 )
 
 // reserveOf returns the reserve for hooks within a limit.
@@ -83,12 +83,12 @@ func (u Use) mustLeave(limit, reserve Amount) Amount {
 	return reserve
 }
 
-// share returns the maximum that u may hold, as a multiple of what is still free. A factor of 3 lets it take three quarters of what would
-// be free without it.
+// share returns the maximum that u may hold, as a multiple of what is still free. For example, a factor of 3 stops u when it holds 75 MB
+// and 25 MB are free.
 //
-// That factor is safe for files, and for the memory of requests, which is always either measured or set aside. Other memory gets a factor
-// of at most 1, because a measurement can miss it: it may be filled later, or be seen only after the next garbage collection. Short-lived
-// buffers get less, since they leave garbage.
+// That factor is safe for files, and for the memory of requests, which is always either measured or covered by [Budget.SetAside]. Other
+// memory gets a factor of at most 1, because a measurement can miss it: it may be filled later, or be seen only after the next garbage
+// collection. Short-lived buffers get less, since they leave garbage.
 func (u Use) share(free Amount) Amount {
 	s := Amount{free.Memory, 3 * free.Files}
 	switch u {
