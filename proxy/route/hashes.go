@@ -20,7 +20,7 @@ func slotsFor(n int) int { return n + n/4 + 1 }
 // MemoryFor returns the bytes that [Patterns] or [Networks] need for n values if Grow is called first. See also [PatternMemory].
 func MemoryFor(n int) int64 { return 8 * int64(slotsFor(n)) }
 
-// grow makes capacity for a total of n values.
+// grow enlarges the table for a total of n values.
 func (h *hashes) grow(n int) {
 	old := h.slots
 	if slotsFor(n) <= len(old) {

@@ -18,7 +18,7 @@ func NewNetworks(list []netip.Prefix) *Networks {
 	return n
 }
 
-// Grow makes capacity for this total number of ranges.
+// Grow preallocates space for this total number of ranges.
 func (n *Networks) Grow(ranges int) { n.prefixes.grow(ranges) }
 
 // Add adds a range. It must not be called while n is in use.
@@ -37,7 +37,9 @@ func (n *Networks) Match(a netip.Addr) bool {
 func (n *Networks) Covers(p netip.Prefix) bool {
 	for _, bits := range n.lengths[family(p.Addr())] {
 		wider, err := p.Addr().Prefix(bits)
-		if address := wider.Addr().As16(); err == nil && bits <= p.Bits() && n.prefixes.has(kindOf(wider), string(address[:])) {
+		address := wider.Addr().As16()
+		containsP := err == nil && bits <= p.Bits()
+		if containsP && n.prefixes.has(kindOf(wider), string(address[:])) {
 			return true
 		}
 	}

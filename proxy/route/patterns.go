@@ -45,18 +45,19 @@ func PathPatterns(paths []string) []string {
 	return patterns
 }
 
-// PatternMemory returns the bytes that a pattern needs in addition to [MemoryFor]. Only those with "*" in the middle or with several need any.
+// PatternMemory returns the bytes that a pattern needs in addition to [MemoryFor]. That is 0 for an exact name, a prefix or a suffix.
 func PatternMemory(pattern []byte) int64 {
 	stars := bytes.Count(pattern, []byte("*"))
 	if stars == 0 || stars == 1 && (pattern[0] == '*' || pattern[len(pattern)-1] == '*') {
 		return 0
 	}
-	// A part is a string header. An entry of Patterns.others is a slice header, counted three times because growing copies the list.
+	// In bytes: each part between the stars needs a string header. The pattern's entry in Patterns.others needs a slice header, which is
+	// counted three times because growing copies the list.
 	const part, entry = 16, 3 * 24
 	return int64(len(pattern)+(stars+1)*part)*5/4 + entry
 }
 
-// Grow makes capacity for a total of n patterns.
+// Grow preallocates space for a total of n patterns.
 func (p *Patterns) Grow(n int) { p.texts.grow(n) }
 
 // Add adds a pattern. It must not be called while p is in use.
@@ -85,7 +86,8 @@ func withLength(lengths []int, n int) []int {
 	return append(lengths, n)
 }
 
-// Match reports whether one of the patterns matches s. If s is a pattern itself, it reports whether one of them matches all that s does.
+// Match reports whether one of the patterns matches s. s may be a pattern itself, such as "gw-1*": the result then says whether one of the
+// patterns, such as "gw-*", matches everything that s does.
 func (p *Patterns) Match(s string) bool {
 	if p.matchesAll || p.texts.has(exactText, s) {
 		return true

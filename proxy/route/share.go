@@ -63,7 +63,7 @@ func position(c *Client) Share {
 	if key == "" {
 		key = c.Source.String()
 	}
-	// The multiplication makes this independent of the endpoint that balancer chooses by the same key.
+	// Mix the hash again, so that the position is independent of the endpoint that the balancer chooses for the same key.
 	h := uint64(balancer.KeyOf(key)) * 0x9e3779b97f4a7c15
 	return Share((h >> 32) * uint64(All) >> 32)
 }

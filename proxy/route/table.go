@@ -22,9 +22,9 @@ type Condition[T any] interface {
 	Match(value T) bool
 }
 
-// Rule is the conditions of one route. A client matches if it meets all of them. A nil or empty condition is met by all clients.
+// Rule holds the conditions of one route. A client matches if it meets all of them. All clients meet a nil condition, and empty Protocols.
 type Rule struct {
-	Protocols  []string // the client has one of them
+	Protocols  []string // the client must use one of them
 	Source     Condition[netip.Addr]
 	ServerName Condition[string] // normalised by HostName
 	CommonName Condition[string]
@@ -99,13 +99,14 @@ func (t *Table) ReadsPaths() bool { return t.paths }
 // ReadsRequests reports whether some rule has a condition on the host or the path.
 func (t *Table) ReadsRequests() bool { return t.hosts || t.paths }
 
-// Candidates returns every result that Find can have for the HTTP requests of a connection, whose hosts and paths are not known yet. With
-// anySource, their source addresses are not known either, as behind a load balancer.
+// Candidates returns every result that Find can have for the HTTP requests of a connection, whose hosts and paths are not known yet. That
+// may include -1. With anySource, their source addresses are not known either, as behind a load balancer.
 func (t *Table) Candidates(c *Client, anySource bool) []int {
 	var found []int
 	client := c.normalised()
 	for i, r := range t.rules {
-		matchesEveryRequest := r.Host == nil && r.Path == nil && (!anySource || r.Source == nil && t.shares[i].to == 0)
+		dependsOnSource := r.Source != nil || t.shares[i].to != 0 // Without a client id, a share depends on the address.
+		matchesEveryRequest := r.Host == nil && r.Path == nil && (!anySource || !dependsOnSource)
 		r.Host, r.Path = nil, nil
 		if anySource {
 			r.Source = nil
@@ -132,7 +133,7 @@ func (t *Table) Find(c *Client) int {
 }
 
 // FindAnyName is Find for a client whose id and user name are not known yet. If a rule depends on them, by a condition or by its share,
-// assumeMatch decides whether they count as matching.
+// assumeMatch decides whether the client counts as meeting that part of the rule.
 func (t *Table) FindAnyName(c *Client, assumeMatch func(rule int) bool) int {
 	client := c.normalised()
 	for i, r := range t.rules {
@@ -146,7 +147,7 @@ func (t *Table) FindAnyName(c *Client, assumeMatch func(rule int) bool) int {
 	return -1
 }
 
-// MeetsByPath reports whether a rule has a condition on the path, and the client meets all its conditions. The rule's share does not matter.
+// MeetsByPath reports whether a rule has a condition on the path, and the client meets all its conditions. It ignores the share.
 func (t *Table) MeetsByPath(rule int, c *Client) bool {
 	r := &t.rules[rule]
 	return r.Path != nil && r.meets(new(c.normalised()))
