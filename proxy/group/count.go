@@ -44,7 +44,8 @@ type Group struct {
 	Bytes    []byte `json:"value_base64,omitempty"` // The raw Value if it is not UTF-8, which JSON cannot represent.
 	Count    int    `json:"count"`
 	Attempts uint64 `json:"attempts,omitempty"` // How often refused clients have tried to connect.
-	// Nodes has the node of an endpoint, if that is known. There are several if upstreams use one endpoint name for different nodes.
+	// With [ByEndpoint], Nodes has the endpoint's node, if that is known. There are several if upstreams use one endpoint name for different
+	// nodes.
 	Nodes []string `json:"nodes,omitempty"`
 }
 
@@ -54,7 +55,7 @@ type groupSize struct {
 	attempts uint64
 }
 
-// Choices returns the values of [By]. Only refused clients have a reason.
+// Choices returns the values of [By] for refused or for connected clients. Only refused clients have a reason.
 func Choices(refused bool) []string {
 	all := []string{string(ByUsername), string(ByNetwork), string(ByEndpoint), string(ByMQTTVersion), string(ByTLSVersion)}
 	if refused {
@@ -107,7 +108,7 @@ func (by By) valueOf(c *Client) string {
 	return c.Reason
 }
 
-// countEndpoints also collects the nodes of each group. Clients do not choose endpoints, so that needs no bound.
+// countEndpoints counts by endpoint, and collects the nodes of each group. That map needs no bound, as clients do not choose endpoints.
 func countEndpoints(clients iter.Seq[*Client], limit int) Counts {
 	nodes := make(map[string][]string)
 	endpointOf := func(c *Client) string {
@@ -133,16 +134,16 @@ func count[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, text 
 	for c := range clients {
 		total++
 		key := keyOf(c)
-		if t, known := table[key]; known || len(table) < maxGroups {
-			table[key] = groupSize{t.count + 1, t.attempts + c.Attempts}
+		if size, known := table[key]; known || len(table) < maxGroups {
+			table[key] = groupSize{size.count + 1, size.attempts + c.Attempts}
 			continue
 		}
 		rounds++
-		for key, t := range table {
-			if t.count--; t.count == 0 {
+		for key, size := range table {
+			if size.count--; size.count == 0 {
 				delete(table, key)
 			} else {
-				table[key] = t
+				table[key] = size
 			}
 		}
 	}
@@ -150,8 +151,8 @@ func count[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, text 
 		total = recount(clients, keyOf, table)
 	}
 	groups := make([]Group, 0, len(table))
-	for key, t := range table {
-		g := Group{Value: text(key), Count: t.count, Attempts: t.attempts}
+	for key, size := range table {
+		g := Group{Value: text(key), Count: size.count, Attempts: size.attempts}
 		if !utf8.ValidString(g.Value) {
 			g.Bytes = []byte(g.Value)
 		}
@@ -174,10 +175,10 @@ func recount[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, tab
 	for c := range clients {
 		total++
 		key := keyOf(c)
-		if t, known := table[key]; known {
-			table[key] = groupSize{t.count + 1, t.attempts + c.Attempts}
+		if size, known := table[key]; known {
+			table[key] = groupSize{size.count + 1, size.attempts + c.Attempts}
 		}
 	}
-	maps.DeleteFunc(table, func(_ K, t groupSize) bool { return t.count == 0 }) // Their clients have left since the first pass.
+	maps.DeleteFunc(table, func(_ K, size groupSize) bool { return size.count == 0 }) // Their clients have left since the first pass.
 	return total
 }

@@ -69,8 +69,8 @@ func Parse(q url.Values) (f Filter, err error) {
 	return f, nil
 }
 
-// ParseStrictly is Parse for uses in which an ignored parameter would select too many clients. It refuses parameters that are empty or
-// repeated, and unknown parameters unless they are in allowed.
+// ParseStrictly is like Parse, but refuses parameters that are empty or repeated, and unknown parameters unless they are in allowed. Use it
+// where ignoring a parameter would select too many clients.
 func ParseStrictly(q url.Values, allowed ...string) (Filter, error) {
 	known := slices.AppendSeq(append([]string{"address"}, allowed...), maps.Keys(new(Filter).stringFields()))
 	slices.Sort(known)
@@ -134,7 +134,8 @@ func (f Filter) NeedsConnect() bool {
 	return f.ClientID != "" || f.ClientIDPrefix != "" || f.Username != "" || f.MQTTVersion != ""
 }
 
-// Undecided returns the filter for the clients that might match f if their CONNECT packet had been read.
+// Undecided returns a filter for the unidentified clients that match f in all that is known of them. They might match f if their CONNECT
+// packet had been read.
 func (f Filter) Undecided() Filter {
 	f.ClientID, f.ClientIDPrefix, f.Username, f.MQTTVersion, f.Unidentified = "", "", "", "", true
 	return f
