@@ -13,8 +13,8 @@ type abuse struct {
 
 const (
 	abuseWindow = int64(10 * time.Second)
-	// A client may send maxUselessFrames in a window, and uselessPerUseful for each useful frame, because grpc-go sends
-	// PING and WINDOW_UPDATE as data arrives.
+	// In each window, a client may send maxUselessFrames, plus uselessPerUseful for each useful frame. That allowance is for grpc-go, which
+	// sends PING and WINDOW_UPDATE as data arrives.
 	maxUselessFrames = 10000
 	uselessPerUseful = 10
 )

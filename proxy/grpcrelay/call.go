@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Call is one gRPC request with its response. It comes from a client, or is an [OwnCall], which mqedge makes itself. The [Handler] may use
-// it from Handler.Call until Handler.Ended.
+// Call is one gRPC request with its response. It comes from a client, or is an [OwnCall], which mqedge makes itself. The [Handler] answers
+// it, or forwards it to a provider (a gRPC server). The handler may use it from Handler.Call until Handler.Ended.
 type Call struct {
 	// Data is for the handler.
 	Data any
@@ -36,7 +36,7 @@ type Call struct {
 	returnedOffset int64 // The client's flow-control window was returned up to this offset.
 	missingBytes   int64 // Bytes still to come according to content-length; -1 if unknown.
 	recvWindow     int64
-	consumed       int64 // Bytes not yet returned with WINDOW_UPDATE.
+	consumed       int64 // Window that is not yet returned with WINDOW_UPDATE.
 	requestEnded   bool
 	buffered       bool
 	replayable     bool   // body has the request from its beginning
@@ -119,7 +119,7 @@ func (c *Call) Now() time.Time { return c.group.start.Add(time.Duration(c.group.
 // Took returns the time since the call began.
 func (c *Call) Took() time.Duration { return time.Duration(c.group.now() - c.startedAt) }
 
-// InFlight returns to how many providers the call is being forwarded: 0, 1 or 2.
+// InFlight returns the number of attempts that wait for a provider: 0, 1 or 2.
 func (c *Call) InFlight() int {
 	n := 0
 	for _, f := range c.forwards {
@@ -148,8 +148,7 @@ func (c *Call) SetTimer(d time.Duration) {
 // Hold, called from Handler.Forwarded, keeps the outcome from being sent to the client. The handler then responds or forwards later.
 func (c *Call) Hold() { c.handlerDecided = true }
 
-// Reply responds with status OK and one message, which must not be compressed and may be empty. It does nothing if the
-// call was answered.
+// Reply responds with status OK and one uncompressed message, which may be empty. It does nothing if the call is already Answered.
 func (c *Call) Reply(message []byte) {
 	c.handlerDecided = true
 	if c.Answered() {
@@ -172,8 +171,7 @@ func (c *Call) Reply(message []byte) {
 	c.pump(false)
 }
 
-// Fail responds with a status. OK becomes INTERNAL, because a unary response needs a message. It does nothing if the
-// call was answered.
+// Fail responds with a status. OK becomes INTERNAL, because a unary response needs a message. It does nothing if the call is Answered.
 func (c *Call) Fail(code codes.Code, text string) {
 	c.handlerDecided = true
 	if c.Answered() {
@@ -198,8 +196,8 @@ var (
 	okTrailers     = &Header{fields: []hpack.HeaderField{{Name: "grpc-status", Value: "0"}}, shared: true}
 )
 
-// respondWithStatus responds with the provider's trailers in header, or with s if header is nil. It handles all failures, mqedge's and
-// the providers'. The response is trailers-only, unless a response header was sent already or Options.NeedsHeader asks for it.
+// respondWithStatus ends the response with a gRPC status. header has the provider's trailers; if it is nil, s is sent. Every failure passes
+// here. The response is trailers-only, unless a response header was sent already or Options.NeedsHeader asks for it.
 func (c *Call) respondWithStatus(s status, header *Header) {
 	c.answered = true
 	c.cancelForwards(status{codes.Canceled, "the call was answered"})

@@ -18,7 +18,7 @@ type Client struct {
 	openedAt        int64
 	idleSince       int64 // When the last open stream was closed.
 	activeCalls     int
-	requestBytes    int // Buffered by all calls together, like responseBytes.
+	requestBytes    int // The request bytes that all calls together have buffered.
 	responseBytes   int
 	drain           drainState
 	drainDeadline   int64
@@ -26,10 +26,10 @@ type Client struct {
 	recentlyClosed  [64]closedStream // A ring buffer; closedCount selects the next entry.
 	closedCount     int
 
-	// For a handover to the next process; see handover.go.
-	held      heldFrames
-	streaming bool          // A call that may never end is open.
-	heldDelay time.Duration // How long the current frame was held back. It shortens a new call's deadline.
+	// For handing the connection over to the next process in an upgrade; see handover.go.
+	held           heldFrames
+	hasEndlessCall bool
+	heldDelay      time.Duration // How long the current frame was held back. It shortens a new call's deadline.
 }
 
 // Client adds a client's connection to the group.
@@ -108,7 +108,7 @@ func (cl *Client) handleFrame(f frame) error {
 	case frameSettings:
 		if cl.windowGrew {
 			cl.windowGrew = false
-			for _, c := range inOrder(cl.streams) {
+			for _, c := range sortedStreams(cl.streams) {
 				c.pump(false)
 			}
 		}
@@ -169,7 +169,7 @@ func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	cl.activeCalls++
 	fits := c.tryCharge(c.memorySize())
 	if !fits {
-		c.updateCharge()
+		c.updateCharge() // The call is refused below, but holds its memory until then.
 	}
 	if h.buffered == bufferingUnknown {
 		h.buffered, h.needsHeader = bufferingNo, g.o.NeedsHeader != nil && g.o.NeedsHeader(h.path)

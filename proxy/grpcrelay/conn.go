@@ -26,7 +26,7 @@ type conn struct {
 	dec    decoder
 
 	partial   []byte           // an incomplete frame
-	intercept func(frame) bool // Client.hold while a handover is prepared, otherwise nil.
+	intercept func(frame) bool // If not nil, it gets each frame first, and returns true to take it; see Client.hold.
 
 	out            []byte // frames for the next flush
 	flushed        uint64 // bytes given to writer
@@ -257,7 +257,7 @@ func (c *conn) Err() error { return c.err }
 
 var errClosed = errors.New("grpcrelay: the connection was closed")
 
-// mayHaveSent reports whether the byte at this outputOffset was, or may still be, written to the socket.
+// mayHaveSent reports whether an output byte was, or may still be, written to the socket. offset is an earlier result of outputOffset.
 func (c *conn) mayHaveSent(offset uint64) bool {
 	return !c.ended || offset < c.flushed-uint64(c.backlog)
 }

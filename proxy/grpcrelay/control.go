@@ -2,7 +2,8 @@ package grpcrelay
 
 import "encoding/binary"
 
-// SETTINGS, PING and header blocks are handled alike for clients and providers, and then passed to c.role: the [Client] or the [Provider].
+// This file handles the HTTP/2 frames that work alike on both kinds of connections: SETTINGS, PING and header blocks. Each is then passed
+// to c.role, which is the [Client] (an accepted connection) or the [Provider] (a dialled connection).
 
 func (c *conn) handleSettings(f frame) error {
 	switch {

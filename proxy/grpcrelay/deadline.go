@@ -82,7 +82,7 @@ func (c *Call) schedule() {
 
 // handleTimer handles the call's deadline or the handler's timer if it is due, and otherwise reschedules the call.
 func (c *Call) handleTimer(now int64) {
-	if c.ended { // The deadline is now the limit for the rest of the request; see awaitLateData.
+	if c.ended { // The response is complete, and deadline limits how long the client may still send; see awaitLateData.
 		if now < c.deadline {
 			c.group.wheel.put(c, c.deadline)
 		} else if c.client != nil {

@@ -26,7 +26,7 @@
 // EMQX's gRPC client waits for its whole timeout, or loses other calls, if it gets any of these: RST_STREAM, GOAWAY or a close while a call
 // is open, a response without a message, or a body that is not gRPC. So every failure of a provider reaches the client as an ordinary gRPC
 // status. For example, an HTML error page from a proxy in front of the provider never reaches EMQX. A client gets RST_STREAM only if it has
-// violated the protocol, or if it is still sending ten seconds after its response was complete.
+// violated the protocol, or if it is still sending ten seconds after its response was complete (sooner if memory is scarce).
 //
 // EMQX also does not open a new connection when a connection has run out of stream ids. So the group closes a client's connection between
 // two calls once the connection has used 7/8 of its ids (retire.go). The group closes at most one such connection every 6 s, because EMQX

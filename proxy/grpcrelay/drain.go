@@ -15,8 +15,8 @@ const (
 const (
 	// firstCallWait is how long a drain waits for the first call of a new connection. EMQX connects only when it has a call to make.
 	firstCallWait = int64(time.Second)
-	// minPause is how long a connection must be idle before it is closed. EMQX calls several hooks for a client, each right after the
-	// previous response, and loses a call that it sends while the connection is being closed.
+	// minPause is how long a connection must be idle before it is closed. EMQX makes several hook calls for an MQTT client, each right
+	// after the previous response. It loses a call that it sends while the connection is being closed.
 	minPause = int64(20 * time.Millisecond)
 	// maxPauseWait limits the wait for such a pause. After that, GOAWAY is sent as soon as no call is open.
 	maxPauseWait = int64(time.Second)

@@ -173,7 +173,7 @@ func (e *encoder) setMaxSize(n uint32) {
 // appendField appends a field in one of the representations of RFC 7541, section 6: indexed (0x80), a literal that enters the table (0x40),
 // a literal that does not (0x00), or a literal that must never be indexed (0x10).
 func (e *encoder) appendField(b []byte, name, value string, sensitive bool) []byte {
-	if sensitive || !repeats(name, value) {
+	if sensitive || !isLikelyToRepeat(name, value) {
 		flags := byte(0)
 		if sensitive {
 			flags = 0x10
@@ -231,8 +231,8 @@ func (*encoder) appendName(b []byte, flags byte, prefixBits int, name string) []
 	return appendText(append(b, flags), name)
 }
 
-// repeats reports whether a field is likely to be sent again.
-func repeats(name, value string) bool {
+// isLikelyToRepeat reports whether a field is likely to be sent again.
+func isLikelyToRepeat(name, value string) bool {
 	switch name {
 	case ":path", ":authority", "te", "content-type", "user-agent", "grpc-encoding",
 		"grpc-accept-encoding", "grpc-message-type", "grpc-status", "server":

@@ -25,13 +25,14 @@ type Admission struct {
 	// Code, unless it is OK, refuses the call with that status and Text.
 	Code codes.Code
 	Text string
-	// ForwardedFor is the provider's x-forwarded-for if a trusted load balancer has sent the call. If it is "", the provider gets no
-	// proxy fields (x-forwarded-*, x-real-*, forwarded) at all.
+	// ForwardedFor is the x-forwarded-for that the provider (the gRPC server) gets, if a trusted load balancer has sent the call. If it is
+	// "", all of the request's proxy fields (x-forwarded-*, x-real-*, forwarded) are removed.
 	ForwardedFor string
 	// Edits change the metadata, after ForwardedFor was applied. Path, unless it is "", replaces the path.
 	Edits forwarded.Edits
 	Path  string
-	// Destination is for the handler, if the call is for another upstream; see [Call.Destination]. Such a call is not buffered.
+	// Destination is set if the call is routed to another upstream than its connection's. The handler reads it with [Call.Destination].
+	// Such a call is not buffered.
 	Destination any
 	// Source is the address of the client, for the handler; see [Call.Source].
 	Source netip.Addr

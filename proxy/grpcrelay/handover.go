@@ -106,7 +106,7 @@ func (cl *Client) HandoverState() HandoverState {
 		return HandoverClosing
 	case len(cl.streams) == 0 && cl.blockStreamID == 0 && len(cl.out) == 0:
 		return HandoverReady
-	case cl.streaming:
+	case cl.hasEndlessCall:
 		return HandoverStreaming
 	}
 	return HandoverWaiting
@@ -115,14 +115,14 @@ func (cl *Client) HandoverState() HandoverState {
 // handoverStep holds back new calls as long as no open call is slow.
 func (cl *Client) handoverStep() {
 	slow := false
-	cl.streaming = false
+	cl.hasEndlessCall = false
 	for _, c := range cl.streams {
 		age := time.Duration(cl.group.now() - c.startedAt)
 		if timeout := time.Duration(c.deadline - c.startedAt); c.deadline != 0 && timeout <= maxAwaitedTimeout {
-			// A new call may wait for this call, and then take as long itself. So each may take just under half of the timeout.
+			// A held call waits for this call, and may then take as long itself. Both must fit into one timeout, so each gets 45 %.
 			slow = slow || age > min(timeout*9/20, maxHold)
 		} else if age > streamAfter {
-			slow, cl.streaming = true, true
+			slow, cl.hasEndlessCall = true, true
 		}
 	}
 	if slow {

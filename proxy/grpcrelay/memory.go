@@ -8,7 +8,8 @@ import (
 )
 
 // Calls are charged to the process's memory [budget.Budget]. A call that does not fit gets RESOURCE_EXHAUSTED, because backpressure would
-// also hold up the calls that do fit. Memory for a purpose is "scarce" while that purpose has used up its share of the budget.
+// also hold up the calls that do fit. Each use of memory, such as calls or unsent output, has a share of the budget. Memory is "scarce" for
+// a use that has exhausted its share.
 
 const (
 	// callOverhead is the memory of a call without its buffers and its header: the call, a forward, and the handler's state.
@@ -106,7 +107,8 @@ func (c *Call) extend(buffer *[]byte, b []byte, guaranteedSize int) bool {
 	return true
 }
 
-// announcedSize returns the size, with its prefix, of the message that begins with old, or with b if old is empty. It is 0 if it is not known.
+// announcedSize returns the size that a gRPC message's prefix announces, including the prefix, or 0 if the prefix is incomplete. The
+// message begins in old, or in b if old is empty.
 func announcedSize(old, b []byte) int {
 	if len(old) > 0 {
 		b = old
@@ -171,7 +173,7 @@ func (g *Group) spareBufferSizeLimit() int {
 // runs once a second; allocating them again costs a busy group next to nothing.
 func (g *Group) dropSpares() { g.spareBuffers, g.spareCalls, g.spareForwards = nil, nil, nil }
 
-// sweepMemory runs about once a second.
+// sweepMemory runs about once a second. It shrinks buffers, and closes a client that does not read while memory is scarce.
 func (cl *Client) sweepMemory() {
 	if cl.backlog > scarceMaxBacklog && cl.group.meters.backlogs.Scarce() {
 		cl.fail(connError{codeEnhanceYourCalm, "the peer does not read"})

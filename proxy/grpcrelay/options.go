@@ -7,16 +7,17 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Options configure a [Group]. Fields that are zero get the default given in their comment.
+// Options configure a [Group], which forwards the gRPC calls of clients to providers (gRPC servers). Fields that are zero get the default
+// given in their comment.
 type Options struct {
 	Handler Handler
 
 	// Budget is charged for the memory of calls. A call that does not fit is treated as if it exceeded MaxRequestBytes. Nil: no limit.
 	Budget *budget.Budget
-	// Essential tells which methods may use the budget's reserve for hooks when other memory is used up. Nil: none.
+	// Essential tells which methods may use the budget's reserve for EMQX's hooks when other memory is used up. Nil: none.
 	Essential func(path string) bool
-	// NeedsHeader tells, by the path that the client sent, which methods get a response header even if they fail. Other methods fail with a
-	// trailers-only response, which gRPC clients need in order to retry. Nil: none.
+	// NeedsHeader tells which methods get a response header even if they fail. It gets the path before any rewrite. Other methods fail
+	// with a trailers-only response, which gRPC clients need in order to retry. Nil: none.
 	NeedsHeader func(path string) bool
 
 	// Buffered tells for which methods the group buffers requests and responses. The handler gets such a call when its
@@ -43,7 +44,7 @@ type Options struct {
 	// StreamWindow and ConnWindow are the flow-control windows for clients. Defaults 1 MiB and 16 MiB. Providers get
 	// ConnWindow and half of StreamWindow.
 	StreamWindow, ConnWindow int
-	// SendBuffer is how much DATA is queued beyond what the socket takes. Then streams wait. Default 256 KiB.
+	// SendBuffer is how much DATA may be queued for a full socket before streams must wait. Default 256 KiB.
 	SendBuffer int
 	// MaxBacklog bounds what is queued for a peer that does not read. Beyond it, the connection is closed. A provider
 	// gets no new calls once a quarter of it is reached. Default 16 MiB.
@@ -99,7 +100,8 @@ type Handler interface {
 	// call ends at its deadline.
 	Call(c *Call)
 	// Forwarded is called once at the end of each attempt that Call.Forward has started. If the client has no response yet, the handler may
-	// call Forward again, Reply, Fail or Hold. Otherwise the client gets the outcome, but a failure only if no attempt is in flight.
+	// call Forward again, Reply, Fail or Hold. If it calls none of them, the client gets the outcome. A failure is passed on only if no
+	// other attempt is in flight.
 	Forwarded(c *Call, o Outcome)
 	// TimerExpired is called at the time given to Call.SetTimer.
 	TimerExpired(c *Call)
@@ -119,7 +121,7 @@ type Outcome struct {
 
 	Code codes.Code
 	Text string
-	// FromProvider: Code is the provider's grpc-status. Otherwise the relay chose it.
+	// FromProvider: Code is the provider's grpc-status. Otherwise mqedge chose it.
 	FromProvider bool
 	// Message is the response to a buffered call that ended with OK, without its prefix. It is valid during the
 	// callback.
@@ -130,15 +132,15 @@ type Outcome struct {
 	// Unprocessed: the provider has certainly not processed the call. It refused the stream, sent GOAWAY with a lower
 	// stream ID, or was lost before anything was sent.
 	Unprocessed bool
-	// Abandoned: the provider sent GOAWAY, and then CANCELLED without a response header. In a graceful stop grpcio does that to calls
-	// that no handler has seen. The protocol does not promise that such a call is unprocessed.
+	// Abandoned: the provider sent GOAWAY, and then CANCELLED without a response header. During a graceful stop, Python's grpcio does that
+	// to calls that it has not started. Unlike Unprocessed, this is no guarantee.
 	Abandoned bool
 	// ResponseStarted: the client has received a part of the response, so no other provider can be tried.
 	ResponseStarted bool
-	// Cancelled: the relay ended the forward, because the call was answered otherwise, was cancelled by the client, or
+	// Cancelled: mqedge ended the forward, because the call was answered otherwise, was cancelled by the client, or
 	// reached its deadline.
 	Cancelled bool
-	// OverBudget: the relay ended the forward, because it had no memory for the response.
+	// OverBudget: mqedge ended the forward, because it had no memory for the response.
 	OverBudget bool
 	Took       time.Duration
 }

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// OwnCall is a unary call that mqedge itself makes to a provider, without a client that waits for the response.
+// OwnCall is a unary call that mqedge itself makes to a provider (a gRPC server), instead of forwarding a client's call.
 type OwnCall struct {
 	Header  *Header       // From NewHeader or Call.Header.
 	Path    string        // Replaces the path in Header, unless it is "".

@@ -185,7 +185,7 @@ func (p *Provider) handleFrame(f frame) error {
 	case frameSettings:
 		if p.windowGrew {
 			p.windowGrew = false
-			for _, s := range inOrder(p.streams) {
+			for _, s := range sortedStreams(p.streams) {
 				s.pump(false)
 			}
 		}
@@ -285,7 +285,7 @@ func (p *Provider) handleGoAway(f frame) error {
 	if first {
 		p.changed()
 	}
-	for _, s := range inOrder(p.streams) {
+	for _, s := range sortedStreams(p.streams) {
 		if s.id > lastProcessed {
 			s.responseEnded, s.requestEnded = true, true
 			s.finish(Outcome{Code: codes.Unavailable, Text: "the endpoint is closing the connection (GOAWAY)", Unprocessed: true}, nil)
@@ -324,15 +324,15 @@ func (p *Provider) lastStreamID() uint32 { return 0 }
 func (p *Provider) closeStreams() {
 	delete(p.group.providers, p)
 	text := "the connection to the endpoint was lost"
-	for _, f := range inOrder(p.streams) {
+	for _, f := range sortedStreams(p.streams) {
 		f.responseEnded, f.requestEnded = true, true
 		f.finish(Outcome{Code: codes.Unavailable, Text: text}, nil)
 	}
 	p.changed()
 }
 
-// sweep runs about once a second. It pings a provider that is silent although it has calls. grpc-go's server closes a connection after
-// more than two quick PINGs without a response in between, so further PINGs are rare.
+// sweep runs about once a second. It pings a provider that is silent although it has calls. After two PINGs without a response to any call,
+// it pings only rarely, because grpc-go's server would close the connection.
 func (p *Provider) sweep() {
 	now, pingAfter := p.group.now(), int64(p.group.o.PingAfter)
 	if p.closed {

@@ -6,8 +6,8 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// A buffered call collects the whole body of the client's request for the handler. A streamed call passes the body on to the provider, and
-// returns the client's flow-control windows only as the bytes are sent.
+// This file reads a client's request. A buffered call collects the whole body for the [Handler]. A streamed call passes the body on to the
+// provider (the gRPC server), and returns the client's flow-control windows only as the bytes are sent.
 
 func (c *Call) handleData(b []byte, endStream bool) error {
 	if c.missingBytes >= 0 {
@@ -45,8 +45,8 @@ func (c *Call) endRequest() {
 	}
 }
 
-// truncatedSize is the size below which a refused request still keeps its latest frame, for the handler to read the beginning of the
-// message. It is enough for the longest MQTT topic.
+// truncatedSize limits how much of a refused request is kept for the handler. The frame in which the request is refused is kept only if
+// fewer bytes came before it. Later frames are dropped, so the handler may get much less.
 const truncatedSize = 80 << 10
 
 // bufferRequest collects a request, and calls the handler when it is complete or refused. The client's windows are returned at once, so

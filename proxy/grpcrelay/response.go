@@ -6,8 +6,8 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// A [forward] is one attempt of a call, and receives the provider's response. It collects and validates the response to a buffered call,
-// and passes any other response on to the client as it arrives.
+// This file reads the response of a provider (a gRPC server) to a [forward], which is one attempt of a call. The response to a buffered
+// call is collected and validated. Any other response is passed on to the client as it arrives.
 
 // handleHeaders handles the response header, the trailers, or a trailers-only response.
 func (f *forward) handleHeaders(h *Header, endStream bool) {
@@ -64,8 +64,8 @@ func (f *forward) handleData(b []byte, size int, endStream bool) {
 			f.fail(status{codes.ResourceExhausted, "the response is too large"}, codeCancel)
 			return
 		}
-		// A response about as large as its request is never refused, because hooks that change an MQTT message return it. Under load,
-		// requests could otherwise take all the memory, and no call would succeed.
+		// A response about as large as its request is never refused, because a hook that changes an MQTT message sends that message back.
+		// Under load, requests could otherwise take all the memory, and no call would succeed.
 		if !c.extend(&f.response, b, len(c.body)+smallResponse) {
 			f.failForBudget()
 			return

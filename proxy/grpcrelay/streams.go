@@ -21,8 +21,8 @@ const (
 	closedByUs                      // RST_STREAM from mqedge
 )
 
-// inOrder returns a copy of the streams of a connection, sorted by their IDs, for loops that end streams.
-func inOrder[T any](streams map[uint32]T) []T {
+// sortedStreams returns the streams in the order of their IDs. It returns a copy, so that a loop over it may end streams.
+func sortedStreams[T any](streams map[uint32]T) []T {
 	all := make([]T, 0, len(streams))
 	for _, id := range slices.Sorted(maps.Keys(streams)) {
 		all = append(all, streams[id])
@@ -95,7 +95,7 @@ func (cl *Client) closeStreams() {
 	delete(cl.group.handovers, cl)
 	delete(cl.group.aged.since, cl)
 	cl.held = heldFrames{}
-	for _, c := range inOrder(cl.streams) {
+	for _, c := range sortedStreams(cl.streams) {
 		cl.removeStream(c, closedByPeer)
 		c.cancel()
 	}
