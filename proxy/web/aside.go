@@ -15,7 +15,7 @@ import (
 const (
 	// recordSize is the payload of a full TLS record.
 	recordSize = 16 << 10
-	// bulkSize is the size of a read or write from which the buffers of that direction count as filled.
+	// bulkSize is the minimum size of a read or write after which the buffers of that direction count as filled.
 	bulkSize = 8 << 10
 )
 
@@ -48,14 +48,14 @@ func (x *exchange) bufferSizes() bufferSizes {
 		s.read, s.body = min(length, maxFrameSize), s.body+min(length, freeUpload)
 	}
 	if x.client.Secure() {
-		s.read += 4 * min(length, recordSize) // A record as read, collected and decrypted, plus those buffers' slack.
+		s.read += 4 * min(length, recordSize) // Three copies of a record (read, collected, decrypted), plus slack.
 		s.response += recordSize
 	}
 	return s
 }
 
-// adjustChargeForUpgrade releases the response's copy buffer when the connection becomes a WebSocket, because [upgradedBody.copy] charges
-// its own buffers. It does not charge TLS buffers, so memory is set aside for them.
+// adjustChargeForUpgrade is called when the connection becomes a WebSocket. From then on [upgradedBody.copy] charges its own buffers, so
+// the charge for the response's buffer is released. Nothing charges the TLS buffers, so memory is set aside for them.
 func (x *exchange) adjustChargeForUpgrade() {
 	b := x.conn.server.budget
 	x.shrinkCharge(copySize)

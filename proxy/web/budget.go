@@ -18,9 +18,9 @@ import (
 // request that dialled it. Idle connections to endpoints are closed when a request does not fit.
 
 const (
-	// requestMemory is the stack of a handler, and the state of net/http.
+	// requestMemory is the estimated bytes for a handler's stack and net/http's state.
 	requestMemory = 24 << 10
-	// endpointMemory is the goroutines and buffers of a connection to an endpoint, and tlsMemory what crypto/tls adds.
+	// endpointMemory is the same for the goroutines and buffers of a connection to an endpoint. With TLS, tlsMemory is added.
 	endpointMemory = 32 << 10
 	tlsMemory      = 48 << 10
 	// headCopies is how many copies of a request's head are in memory: as received, parsed, and on its way to the endpoint.
@@ -45,7 +45,7 @@ const (
 )
 
 // takeOrWait charges cost, and reports whether it fits. It waits for capacity, unless the connection has many requests or its previous
-// request was refused, because waiting requests stop an HTTP/2 connection from being read.
+// request was refused. That exception exists because an HTTP/2 connection is hardly read while its requests wait; see [streamGate].
 func (x *exchange) takeOrWait(cost budget.Amount) bool {
 	c := x.conn
 	b := c.server.budget
@@ -184,8 +184,8 @@ func (x *exchange) refuseForBudget() {
 	x.WriteHeader(http.StatusServiceUnavailable) // No body, which would have to wait for flow control.
 }
 
-// chargeHead charges n received bytes if they belong to the head of an HTTP/1 request, and reports whether they fit. net/http buffers the
-// head before it starts the handler, which charges the rest.
+// chargeHead charges n received bytes if they belong to the head of an HTTP/1 request, and reports whether they fit. That is needed because
+// net/http buffers the whole head before it starts the handler.
 func (c *Conn) chargeHead(n int) bool {
 	if c.client.HTTP2 {
 		return true

@@ -25,7 +25,8 @@ type Client struct {
 	Owner    Owner
 }
 
-// Owner has accepted a connection. It makes the access decisions, and writes the access log. Its methods may be called concurrently.
+// Owner is the code that has accepted a connection. It makes the access decisions, and writes the access log. Its methods may be called
+// concurrently.
 type Owner interface {
 	// Begun is called once: when the first request has come, or before Done if there was none.
 	Begun()
@@ -105,8 +106,8 @@ func (c *Conn) Close(why relay.Reason) {
 	go c.closeNow() // it may take a moment to send close_notify
 }
 
-// CloseGracefully implements [relay.Pair]. A request in progress is answered first, with "Connection: close". The client of an idle
-// connection may just be sending its next request, so that connection waits up to maxWait for it. An upgraded connection is closed at once.
+// CloseGracefully implements [relay.Pair]. A request in progress is answered first, with "Connection: close". An idle connection stays open
+// for up to maxWait, because its client may be about to send a request. An upgraded connection is closed at once.
 func (c *Conn) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -202,7 +203,7 @@ func (c *Conn) announceClose() bool {
 	return c.closing
 }
 
-// closeAfterResponse ends an HTTP/1 connection before it reads another request.
+// closeAfterResponse makes the current response the connection's last.
 func (c *Conn) closeAfterResponse() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,15 +15,15 @@ import (
 // disconnects sooner may not want a response at all, so its request should still be delivered.
 const minWaitForReset = time.Second
 
-// endpointConn is a connection to an endpoint. If net/http closes it while a request is unanswered, it gets a TCP reset. An endpoint that
-// hung then does not act on a request that the client may have retried since.
+// endpointConn is an HTTP/1 connection to an endpoint. If net/http closes it while a request is unanswered, Close sends a TCP reset. That
+// keeps an endpoint that hangs from acting on the request later, when the client may already have retried it.
 type endpointConn struct {
 	*dial.Conn
-	guard        *panics.Guard
-	unanswered   atomic.Pointer[unanswered] // nil from the first byte of the response on
-	readOnlyHead atomic.Bool                // the last read may have brought a response's head without any of its body
-	closeOnce    sync.Once
-	release      func() // releases the connection's charge to the memory budget
+	guard            *panics.Guard
+	unanswered       atomic.Pointer[unanswered] // nil from the first byte of the response on
+	bodyMayBePending atomic.Bool                // the last read may have brought a response's head without any of its body
+	closeOnce        sync.Once
+	release          func() // releases the connection's charge to the memory budget
 
 	allRead    chan struct{} // is closed by endReading, when nothing more will be read
 	endReading func()
@@ -35,6 +35,7 @@ func newEndpointConn(conn *dial.Conn, guard *panics.Guard, release func()) *endp
 	return c
 }
 
+// unanswered is a request that waits for its response.
 type unanswered struct {
 	request context.Context
 	since   time.Time
@@ -59,7 +60,7 @@ func (c *endpointConn) read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 {
 		c.unanswered.Store(nil)
-		c.readOnlyHead.Store(mayEndHead(p[:n]))
+		c.bodyMayBePending.Store(mayEndHead(p[:n]))
 	}
 	return n, err
 }
@@ -85,7 +86,8 @@ func (c *endpointConn) Close() (err error) {
 	c.closeOnce.Do(func() {
 		defer c.release()
 		c.endReading()
-		if u := c.unanswered.Load(); u != nil && (u.request.Err() == nil || time.Since(u.since) >= minWaitForReset) {
+		u := c.unanswered.Load()
+		if mustReset := u != nil && (u.request.Err() == nil || time.Since(u.since) >= minWaitForReset); mustReset {
 			err = c.Reset()
 			return
 		}

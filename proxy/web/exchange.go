@@ -30,28 +30,28 @@ type exchange struct {
 	body     body
 	began    time.Time
 
-	charged                  int64 // The memory that the request has charged to the budget, in bytes.
-	manyParallel             bool  // The connection had more than fewRequests in progress.
-	bodyAside, responseAside asideMemory
+	charged                  int64       // The memory that the request has charged to the budget, in bytes.
+	manyParallel             bool        // The connection had more than fewRequests in progress.
+	bodyAside, responseAside asideMemory // The part of the budget that is set aside for buffers that are still empty.
 
 	stall    stall
 	client   access.Client // Zero until the access decision is made.
 	outgoing access.Outgoing
 
-	status       int // The status that was sent to the client, or 0 before that.
-	sent         uint64
-	reason       string // The reason for the access log, or "" if an endpoint has responded.
-	err          error  // The details of reason, for operators.
-	attempts     []accesslog.Attempt
-	endpoint     *endpointConn   // The connection that the last attempt used.
-	lease        *balancer.Lease // The lease of the endpoint that the last attempt used.
-	response     io.ReadCloser   // The body of the endpoint's response, or nil. Closing it ends the lease.
-	answeredIn   time.Duration   // The time until the head of the endpoint's response arrived.
-	upgradedFrom [2]uint64       // The connection's byte counts when it became a WebSocket.
-	upgraded     bool
-	duplex       bool // The request body may still be read while the response is sent.
-	flushWrites  bool // Write has to flush, because ReverseProxy does not.
-	passedOn     bool // The connection has left the HTTP server, for example as MQTT over WebSocket.
+	status         int // The status that was sent to the client, or 0 before that.
+	sent           uint64
+	reason         string // The reason for the access log, or "" if an endpoint has responded.
+	err            error  // The details of reason, for operators.
+	attempts       []accesslog.Attempt
+	endpoint       *endpointConn   // The connection that the last attempt used.
+	lease          *balancer.Lease // The lease of the endpoint that the last attempt used.
+	response       io.ReadCloser   // The body of the endpoint's response, or nil. Closing it ends the lease.
+	answeredIn     time.Duration   // The time until the head of the endpoint's response arrived.
+	bytesAtUpgrade [2]uint64       // The connection's byte counts when it became a WebSocket.
+	upgraded       bool
+	duplex         bool // The request body may still be read while the response is sent.
+	flushWrites    bool // Write has to flush, because ReverseProxy does not.
+	passedOn       bool // The connection has left the HTTP server, for example as MQTT over WebSocket.
 }
 
 type exchangeKey struct{}
@@ -234,7 +234,7 @@ func (x *exchange) sendTo(location string, status int) {
 	x.WriteHeader(status)
 }
 
-// answerHealthCheck tells a load balancer whether the edge is ready. It also closes the connection, because after an upgrade a kept
+// answerHealthCheck tells a load balancer whether mqedge is ready. It also closes the connection, because after an upgrade of mqedge a kept
 // connection would go on checking the previous process.
 func (x *exchange) answerHealthCheck() {
 	status := http.StatusOK
@@ -338,7 +338,7 @@ func (x *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	x.status, x.upgraded = http.StatusSwitchingProtocols, true
 	client := withEarlyBytes(conn.(*wire), buffered.Reader)
 	received, sent := x.conn.Bytes()
-	x.upgradedFrom = [2]uint64{received - uint64(len(client.early)), sent}
+	x.bytesAtUpgrade = [2]uint64{received - uint64(len(client.early)), sent}
 	x.adjustChargeForUpgrade()
 	x.conn.upgrade(x.request)
 	return client, buffered, nil
@@ -355,7 +355,7 @@ func (x *exchange) log() {
 	}
 	if x.upgraded {
 		from, to := x.conn.Bytes()
-		r.BytesReceived, r.BytesSent = from-x.upgradedFrom[0], to-x.upgradedFrom[1]
+		r.BytesReceived, r.BytesSent = from-x.bytesAtUpgrade[0], to-x.bytesAtUpgrade[1]
 		x.conn.mu.Lock()
 		if r.Reason = string(x.conn.reason); r.Reason == "" {
 			r.Reason = string(relay.ClientClosed)

@@ -29,7 +29,7 @@ func (x *exchange) forward(u *Upstream) {
 	x.request = x.request.WithContext(ctx)
 	if x.request.Body != http.NoBody {
 		x.request.Body = &x.body
-		x.duplex = true // Without full duplex, net/http drops the rest of an HTTP/1 body when the response begins
+		x.duplex = true // Without full duplex, net/http drops the rest of an HTTP/1 body when the response begins.
 		http.NewResponseController(x.ResponseWriter).EnableFullDuplex()
 	}
 	p := httputil.ReverseProxy{
@@ -61,12 +61,12 @@ func (x *exchange) forward(u *Upstream) {
 }
 
 // headNeedsNoFlush reports whether the head of a response can be sent together with the body, because the body is empty or has begun to
-// arrive. That usually saves a write: with FlushInterval, ReverseProxy flushes the head separately, from another goroutine.
+// arrive. That usually saves a write. Otherwise the caller sets FlushInterval, and ReverseProxy flushes the head separately.
 func (x *exchange) headNeedsNoFlush(r *http.Response) bool {
 	if r.ContentLength < 0 || x.duplex && x.body.unfinished() {
 		return false
 	}
-	return r.ContentLength == 0 || !x.endpoint.readOnlyHead.Load()
+	return r.ContentLength == 0 || !x.endpoint.bodyMayBePending.Load()
 }
 
 // rewrite makes the request for the endpoint. It sets the X-Forwarded-* fields, and applies the route's changes. Such fields in the
@@ -107,7 +107,7 @@ func (x *exchange) rewriteLocation(r *http.Response, u *Upstream) {
 		if u.current.Load().Dialer.TLS != nil {
 			origin = "https://" + r.Request.Host
 		}
-		// Browsers take what follows two slashes, or a slash and a backslash, for another host. They skip tabs.
+		// Browsers take //name and /\name for another host, and ignore tabs in them. So such paths stay absolute URLs.
 		if path, ok := strings.CutPrefix(location, origin+"/"); ok && strings.IndexAny(path, "/\\\t") != 0 {
 			r.Header.Set("Location", "/"+path)
 		}

@@ -38,11 +38,11 @@ func responses() []byte {
 // that it finds depend on the pieces. net/http encodes the blocks itself, so this is no concern outside this test.
 func hasValidFields(frames []byte) bool {
 	fields := hpack.NewDecoder(4096, func(hpack.HeaderField) {})
-	for len(frames) >= frameHeader {
+	for len(frames) >= frameHeaderSize {
 		header, _ := http2.ReadFrameHeader(bytes.NewReader(frames))
-		end := min(frameHeader+int(header.Length), len(frames))
+		end := min(frameHeaderSize+int(header.Length), len(frames))
 		if header.Type == http2.FrameHeaders || header.Type == http2.FrameContinuation {
-			if _, err := fields.Write(frames[frameHeader:end]); err != nil {
+			if _, err := fields.Write(frames[frameHeaderSize:end]); err != nil {
 				return false
 			}
 			if header.Flags.Has(http2.FlagHeadersEndHeaders) {
@@ -65,7 +65,7 @@ func FuzzFrameWatcher(f *testing.F) {
 			w := split.newWatcher()
 			for _, piece := range pieces {
 				w.watch(piece)
-				if len(w.start) > frameHeader+watchedPayload {
+				if len(w.start) > frameHeaderSize+watchedPayload {
 					t.Fatalf("%d bytes of a frame are kept", len(w.start))
 				}
 			}

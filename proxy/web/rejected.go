@@ -49,8 +49,8 @@ func (c *Conn) watchOutput(p []byte) {
 	}
 }
 
-// frameHeader is the size of the header of an HTTP/2 frame (RFC 9113 section 4.1).
-const frameHeader = 9
+// frameHeaderSize is the size of the header of an HTTP/2 frame (RFC 9113 section 4.1).
+const frameHeaderSize = 9
 
 // The watcher reads only the beginning of a payload (RFC 9113 sections 6.4, 6.8 and 6.9).
 const (
@@ -65,7 +65,7 @@ type frameWatcher struct {
 	rejected func(status int, reason string, err error)
 	granted  func(n int)  // It is called for each WINDOW_UPDATE of the whole connection.
 	expected atomic.Int32 // The handler's own 400 and 431 responses that the watcher has not seen yet.
-	fields   *hpack.Decoder
+	decoder  *hpack.Decoder
 
 	stopped bool // A write has failed, so it is no longer known where frames begin.
 
@@ -76,7 +76,7 @@ type frameWatcher struct {
 func newFrameWatcher(rejected func(int, string, error), granted func(int)) *frameWatcher {
 	w := &frameWatcher{rejected: rejected, granted: granted}
 	// 4096 is the default size of the HPACK table, which net/http does not exceed.
-	w.fields = hpack.NewDecoder(4096, func(f hpack.HeaderField) {
+	w.decoder = hpack.NewDecoder(4096, func(f hpack.HeaderField) {
 		if f.Name != ":status" {
 			return
 		}
@@ -114,7 +114,7 @@ func (w *frameWatcher) watch(p []byte) {
 		return
 	}
 	for len(p) > 0 {
-		if missing := frameHeader - len(w.start); missing > 0 {
+		if missing := frameHeaderSize - len(w.start); missing > 0 {
 			n := min(missing, len(p))
 			if w.start, p = append(w.start, p[:n]...), p[n:]; n < missing {
 				return
@@ -124,9 +124,9 @@ func (w *frameWatcher) watch(p []byte) {
 		n := min(w.left, len(p))
 		switch http2.FrameType(w.start[3]) {
 		case http2.FrameHeaders, http2.FrameContinuation: // net/http sends these frames without padding and priority.
-			w.fields.Write(p[:n])
+			w.decoder.Write(p[:n])
 		case http2.FrameRSTStream, http2.FrameGoAway, http2.FrameWindowUpdate:
-			wanted := frameHeader + watchedPayload - len(w.start)
+			wanted := frameHeaderSize + watchedPayload - len(w.start)
 			w.start = append(w.start, p[:min(n, wanted)]...)
 		}
 		if w.left, p = w.left-n, p[n:]; w.left == 0 {
@@ -136,7 +136,7 @@ func (w *frameWatcher) watch(p []byte) {
 }
 
 func (w *frameWatcher) frameEnded() {
-	kind, flags, payload := http2.FrameType(w.start[3]), http2.Flags(w.start[4]), w.start[frameHeader:]
+	kind, flags, payload := http2.FrameType(w.start[3]), http2.Flags(w.start[4]), w.start[frameHeaderSize:]
 	stream := binary.BigEndian.Uint32(w.start[5:])
 	w.start = w.start[:0]
 	switch kind {
@@ -147,7 +147,7 @@ func (w *frameWatcher) frameEnded() {
 		return
 	case http2.FrameHeaders, http2.FrameContinuation:
 		if flags.Has(http2.FlagHeadersEndHeaders) {
-			w.fields.Close()
+			w.decoder.Close()
 		}
 		return
 	case http2.FrameGoAway:

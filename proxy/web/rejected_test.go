@@ -66,7 +66,7 @@ func TestBodyBytesAfterAFailedWriteAreNotReadAsFrames(t *testing.T) {
 
 				// net/http drops the rest of the first frame, which is exactly as long as the header of the second.
 				first := frame(http2.FrameData, 0, 1, make([]byte, 100))
-				w.Write(first[:len(first)-frameHeader])
+				w.Write(first[:len(first)-frameHeaderSize])
 				w.Write(frame(http2.FrameData, 0, 3, body))
 
 				if len(seen.rejections) > 0 {

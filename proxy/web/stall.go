@@ -17,16 +17,16 @@ import (
 // The timer pauses between the end of the request and the head of the response, because response_timeout limits that wait. The timer never
 // runs before watch or after stop.
 type stall struct {
-	mu          sync.Mutex
-	timeout     time.Duration
-	control     *http.ResponseController // Nil before watch and after stop. net/http forbids its use after the handler.
-	cancel      context.CancelFunc
-	timer       *time.Timer
-	running     bool // The timer is running.
-	response    bool // The response has begun.
-	lastActive  time.Time
-	waits       [2]int // The number of reads and writes that are waiting for the client, by direction.
-	stallReason string // The reason for the access log, once the request has been ended.
+	mu            sync.Mutex
+	timeout       time.Duration
+	control       *http.ResponseController // Nil before watch and after stop. net/http forbids its use after the handler.
+	cancel        context.CancelFunc
+	timer         *time.Timer
+	running       bool // The timer is running.
+	responseBegun bool // The response has begun.
+	lastActive    time.Time
+	waits         [2]int // The number of reads and writes that are waiting for the client, by direction.
+	stallReason   string // The reason for the access log, once the request has been ended.
 }
 
 // direction says whether the server reads the request body or writes the response body.
@@ -70,14 +70,14 @@ func (s *stall) end(d direction) {
 func (s *stall) requestSent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.running = s.running && s.response
+	s.running = s.running && s.responseBegun
 }
 
 // responding starts the timer when the response begins.
 func (s *stall) responding() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.response = true
+	s.responseBegun = true
 	s.run()
 }
 

@@ -37,8 +37,8 @@ func newStreamGate(u *uploads) *streamGate {
 func (g *streamGate) throttle(p []byte) {
 	for g != nil && len(p) > g.skip {
 		p = p[g.skip:]
-		n := min(frameHeader-len(g.header), len(p))
-		if g.header, g.skip, p = append(g.header, p[:n]...), 0, p[n:]; len(g.header) < frameHeader {
+		n := min(frameHeaderSize-len(g.header), len(p))
+		if g.header, g.skip, p = append(g.header, p[:n]...), 0, p[n:]; len(g.header) < frameHeaderSize {
 			return
 		}
 		length, stream := int(binary.BigEndian.Uint32(g.header)>>8), binary.BigEndian.Uint32(g.header[5:])&^(1<<31)
@@ -56,8 +56,8 @@ func (g *streamGate) throttle(p []byte) {
 	}
 }
 
-// acquireToken waits until another uncharged request is allowed. A handler whose refusal the client does not read keeps its token until the
-// connection closes.
+// acquireToken waits until another uncharged request is allowed. If the client does not read a refusal, that request keeps its token until
+// the connection closes.
 func (g *streamGate) acquireToken() {
 	for {
 		select {

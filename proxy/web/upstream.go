@@ -78,7 +78,7 @@ func (u *Upstream) Close() {
 
 type attemptKey struct{}
 
-// attempt is one try to send a request to an endpoint. It reaches transport.dial through the context. That dial may still be running after
+// attempt is one try to send a request to an endpoint. transport.dial finds it in the context. That dial may still be running after
 // net/http has given the request another connection.
 type attempt struct {
 	exchange    *exchange
@@ -135,7 +135,8 @@ func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// abandonEndpoint releases the endpoint after a panic of the handler. ReverseProxy does so only once it copies the body.
+// abandonEndpoint ends the lease on the endpoint after a panic of the handler. ReverseProxy would do that only if it had begun to copy the
+// response body.
 func (x *exchange) abandonEndpoint() {
 	switch {
 	case x.response != nil:
@@ -185,8 +186,8 @@ func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*ht
 	return response, nil
 }
 
-// outcomeOf returns what an error says about the endpoint's health; Broken says nothing. fresh means that the connection was dialled for
-// this request.
+// outcomeOf returns what an error says about the endpoint's health. balancer.Broken does not count against the endpoint. fresh means that
+// the connection was dialled for this request.
 func (x *exchange) outcomeOf(lease *balancer.Lease, err error, fresh bool) balancer.Outcome {
 	_, dialFailed := errors.AsType[*dialError](err)
 	switch {
@@ -194,7 +195,7 @@ func (x *exchange) outcomeOf(lease *balancer.Lease, err error, fresh bool) balan
 		return balancer.Broken
 	case dialFailed:
 		return dial.Outcome(err)
-	case dial.IsTimeout(err): // This request may just be slow, so only ask for a probe.
+	case dial.IsTimeout(err): // This request may just be slow, so only ask for a health check.
 		lease.Suspect()
 		return balancer.Broken
 	case !fresh: // The endpoint has closed the idle connection just before it got the request.
@@ -231,7 +232,7 @@ func (b *responseBody) Close() error {
 func (b *responseBody) endLease() { b.once.Do(func() { b.lease.Done(balancer.Served) }) }
 
 func (u *Upstream) newResponseBody(x *exchange, b io.ReadCloser, lease *balancer.Lease) io.ReadCloser {
-	if w, ok := b.(io.Writer); ok {
+	if w, ok := b.(io.Writer); ok { // Only the body of a 101 response can be written to.
 		return &upgradedBody{responseBody: responseBody{ReadCloser: b, lease: lease}, Writer: w, conn: x.conn, buffers: &u.buffers}
 	}
 	return &responseBody{ReadCloser: b, lease: lease}

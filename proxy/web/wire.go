@@ -85,8 +85,8 @@ func (w *wire) CloseWrite() error {
 	return err
 }
 
-// Close is called by net/http when it has sent all responses. If the client may still be sending a request, Close first lingers, because a
-// TCP reset could destroy the response. Other code calls closeNow, which also ends the lingering.
+// Close is called by net/http when it has sent all responses. If the client may still be sending a request, Close first lingers: it reads
+// and discards input for a while, because a TCP reset could destroy the response. Other code calls closeNow, which also ends the lingering.
 func (w *wire) Close() error {
 	if w.parent.mustLinger.Load() {
 		w.parent.guarded(func() {
