@@ -86,8 +86,8 @@ func ReadAccepted(r io.Reader, key string) ([]byte, error) {
 	if h.has("Sec-WebSocket-Extensions") {
 		return nil, invalidResponse("it selects extensions that were not offered")
 	}
-	if p, ok := h.single("Sec-WebSocket-Protocol"); !ok || p != protocol { // MQTT-6.0.0-4
-		return nil, invalidResponse("the sub-protocol is not %s", protocol)
+	if p, ok := h.single("Sec-WebSocket-Protocol"); !ok || p != mqttProtocol { // MQTT-6.0.0-4
+		return nil, invalidResponse("the sub-protocol is not %s", mqttProtocol)
 	}
 	return rest, nil
 }

@@ -55,7 +55,7 @@ func CloseCode(err error) uint16 {
 type payloadReader struct {
 	src    io.Reader
 	raw    []byte
-	parsed int // raw[:parsed] has been through frames
+	parsed int // how many bytes of raw have been parsed
 	limit  int // the maximum length of raw
 	frames frameParser
 }
@@ -86,7 +86,7 @@ func (r *payloadReader) Read(p []byte) (int, error) {
 	}
 }
 
-// dropEmptyLines removes surplus line ends after the HTTP head, which a handshake that was written with println may have. No valid frame
+// dropEmptyLines removes surplus line ends after the HTTP head, which devices may send if they write the head with println. No valid frame
 // begins with CR or LF. The dropped bytes count towards the limit.
 func (r *payloadReader) dropEmptyLines() {
 	rest := bytes.TrimLeft(r.raw, "\r\n")

@@ -8,9 +8,9 @@ import (
 // Decoder extracts the payload from the frames of one side of a WebSocket, for code that has to read or change the MQTT packets, such as a
 // live move or a health check. It must start between two messages.
 type Decoder struct {
-	frames  frameParser
-	partial []byte // the header or the control frame that is not complete yet
-	wasOpen bool   // a fragmented message was incomplete when partial began
+	frames       frameParser
+	partial      []byte // the header or the control frame that is not complete yet
+	wasInMessage bool   // a fragmented message was incomplete when partial began
 }
 
 // NewDecoder returns a decoder for the frames of a client, or else for those of a server.
@@ -61,7 +61,7 @@ func (d *Decoder) next(payload, p []byte) (_, controlFrame, rest []byte) {
 		return payload, nil, rest
 	}
 	if len(d.partial) == 0 {
-		d.wasOpen = f.flags&messageOpen != 0
+		d.wasInMessage = f.flags&messageOpen != 0
 	}
 	d.partial = append(d.partial, p[0])
 	f.next(p[:1])
@@ -95,7 +95,7 @@ func (d *Decoder) Remainder() []byte {
 	}
 	first, left, isOpen := byte(opBinary), f.left, f.flags&messageOpen != 0
 	if len(d.partial) > 0 {
-		left, isOpen = 0, d.wasOpen
+		left, isOpen = 0, d.wasInMessage
 	}
 	if !isOpen {
 		if left == 0 {

@@ -27,8 +27,8 @@ func (u *Unmasked) Bytes() []byte { return u.buf[:u.n] }
 // Follower tracks the frame and packet boundaries of a relayed WebSocket without changing it, so that mqedge can insert a frame of its own.
 // Its methods are those of [mqtt.Follower], but the bytes include the frame headers. The zero value is ready for use.
 //
-// It must be shown both directions from their first frames on. These are the bytes that [ReadConnect] returns, and the bytes that
-// [ReadConnack] returns or that follow [ReadAccepted]. After an invalid frame, a direction cannot be followed any more.
+// The caller must pass it the bytes of both directions from their first frames on: first the bytes that [ReadConnect] returns, and the
+// bytes that [ReadConnack] returns or that follow [ReadAccepted]. After an invalid frame, a direction cannot be followed any more.
 type Follower struct {
 	client, server frameParser
 	packets        mqtt.Follower
@@ -42,8 +42,8 @@ func (f *Follower) ClosedByServer() bool {
 	return f.client.state == closed && f.client.flags&answersClose != 0
 }
 
-// FromClient is shown the next bytes from the client. It returns how many PUBLISH headers end in them, and false if that stream cannot be
-// followed any more.
+// FromClient parses the next bytes from the client. messages counts the PUBLISH packets whose fixed header ends in p. ok is false if that
+// direction cannot be followed any more.
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) { return f.ObserveClient(p, nil) }
 
 // ObserveClient is FromClient, and also shows the packets to o unless that is nil.

@@ -65,8 +65,8 @@ func readHead(r io.Reader, limit int, checkFirstLine func(line []byte, whole boo
 	}
 }
 
-// firstLine returns the first line of b without its line end, or all of b if the line is incomplete. It also returns all of b if the first
-// line is empty. That is not HTTP, and the first byte shows what else it may be.
+// firstLine returns the first line of b without its line end, or all of b if the line is incomplete. An empty first line is not HTTP. It
+// counts as incomplete, so that the caller gets the first byte and can guess the protocol.
 func firstLine(b []byte) (line []byte, whole bool) {
 	line, _, whole = bytes.Cut(b, []byte("\n"))
 	line = bytes.TrimSuffix(line, []byte("\r"))
@@ -90,8 +90,8 @@ func endOfHead(b []byte, from int) (end int, found bool) {
 	}
 }
 
-// parseHead parses a head, including the empty line at its end. It rejects everything that others could parse differently (RFC 9112
-// sections 2.2, 5.1, 5.2).
+// parseHead parses a head, including the empty line at its end. It rejects everything that another HTTP parser could read differently
+// (RFC 9112 sections 2.2, 5.1, 5.2).
 //
 // Lines may end in LF alone, as println writes them, but only if the first line does. A proxy in front ends the first line with CR LF, and
 // might pass on a bare LF as part of a value. A client could then hide a field such as X-Forwarded-For from that proxy.

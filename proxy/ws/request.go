@@ -10,9 +10,9 @@ import (
 
 const forwardedPort = "X-Forwarded-Port"
 
-// Request is a template of the upgrade request for an endpoint, kept for connecting the client to another endpoint later. It lacks the key
-// and the client's address, so many clients have equal templates. It may contain secrets. Fields may only be added, because an upgrade of
-// mqedge passes it to the next process.
+// Request is a template of the WebSocket request for an endpoint, kept for connecting the client to another endpoint later. It lacks the
+// Sec-WebSocket-Key and the client's address, so many clients have equal templates. It may contain secrets. Struct fields may only be
+// added, because an upgrade of mqedge passes it to the next process.
 type Request struct {
 	Head, Tail    string // the text before and after the missing fields
 	Address, Port bool   // whether the client's address and port are sent
@@ -26,8 +26,8 @@ func (u *Upgrade) Request() Request {
 }
 
 // AppendRequest appends the request for an endpoint: the client's request, with another key and without extensions. X-Forwarded-For and
-// X-Forwarded-Port contain client, as far as it is known. The client's own values for these fields are removed, because EMQX takes them
-// for the client's address if there is no PROXY header.
+// X-Forwarded-Port are set to the client's address and port, if known. The values that the client has sent are removed, because EMQX takes
+// them for the client's address if there is no PROXY header.
 func (u *Upgrade) AppendRequest(dst []byte, key string, client netip.AddrPort) []byte {
 	return u.appendTail(u.addressFields().AppendRequest(u.appendHead(dst), key, client))
 }
@@ -35,7 +35,7 @@ func (u *Upgrade) AppendRequest(dst []byte, key string, client netip.AddrPort) [
 // AppendRequest is like [Upgrade.AppendRequest].
 func (r Request) AppendRequest(dst []byte, key string, client netip.AddrPort) []byte {
 	dst = appendField(append(dst, r.Head...), "Sec-WebSocket-Key", key)
-	dst = appendField(dst, "Sec-WebSocket-Protocol", protocol)
+	dst = appendField(dst, "Sec-WebSocket-Protocol", mqttProtocol)
 	if client.IsValid() && r.Address {
 		dst = appendField(dst, forwarded.For, client.Addr().Unmap().WithZone("").String())
 	}

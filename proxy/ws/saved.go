@@ -22,11 +22,11 @@ type SavedFrames struct {
 // SavedDecoder is like [SavedFollower] for a [Decoder].
 type SavedDecoder struct {
 	Frames  SavedFrames
-	Partial []byte
-	WasOpen bool
+	Partial []byte // an incomplete header or control frame
+	WasOpen bool   // Decoder.wasInMessage
 }
 
-// SavedTerminator is like [SavedFollower] for a [Terminator], whose fields have the same names.
+// SavedTerminator is like [SavedFollower] for a [Terminator], which documents the fields.
 type SavedTerminator struct {
 	Client               SavedFrames
 	Control, Head, Pongs []byte
@@ -53,7 +53,9 @@ func (s *SavedTerminator) Restore() *Terminator {
 }
 
 // Save returns the state of d. It shares memory with d.
-func (d *Decoder) Save() SavedDecoder { return SavedDecoder{d.frames.save(), d.partial, d.wasOpen} }
+func (d *Decoder) Save() SavedDecoder {
+	return SavedDecoder{d.frames.save(), d.partial, d.wasInMessage}
+}
 
 // Restore returns a Decoder with the saved state.
 func (s *SavedDecoder) Restore() *Decoder { return &Decoder{s.Frames.restore(), s.Partial, s.WasOpen} }
@@ -74,7 +76,7 @@ func (f *frameParser) save() SavedFrames {
 
 func (s SavedFrames) restore() frameParser {
 	f := frameParser{
-		state: min(state(s.State), brokenClose), // a state that this version does not know is broken
+		state: min(state(s.State), brokenClose), // A state that this version does not know counts as invalid.
 		flags: s.Flags, need: s.Need, keyIndex: s.At, key: s.Key, left: s.Left,
 	}
 	outsideKey := f.need == 0 || int(f.need) > len(f.key)

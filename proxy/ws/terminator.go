@@ -98,8 +98,9 @@ func (t *Terminator) FromServer(dst, p []byte) (_ []byte, err error) {
 // Reply returns the pongs and the close frame that the client is to get now, or nil.
 func (t *Terminator) Reply() []byte { return t.appendReplies(nil) }
 
-// Finish returns the last bytes for a client whose connection ends. They are final, which must be frames that end with a close frame, or an
-// ordinary close frame if final is empty. Finish returns nil if the client has got a close frame already, or only a part of a packet.
+// Finish returns the last bytes for a client whose connection ends: the waiting replies, and then final. final must be frames that end with
+// a close frame; if it is empty, a normal close frame is sent. Finish returns nil if the client has got a close frame already, or only a
+// part of a packet. It omits final if a waiting reply is a close frame.
 func (t *Terminator) Finish(final []byte) []byte {
 	last := t.Reply()
 	if !t.maySend() {

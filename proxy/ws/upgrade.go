@@ -16,8 +16,8 @@ import (
 // KiB in one field.
 const MaxUpgrade = 16 << 10
 
-// protocol is the sub-protocol of MQTT (MQTT 5.0 section 6, MQTT-6.0.0-3).
-const protocol = "mqtt"
+// mqttProtocol is the sub-protocol of MQTT (MQTT 5.0 section 6, MQTT-6.0.0-3).
+const mqttProtocol = "mqtt"
 
 // Upgrade is a client's parsed request to use WebSocket. It is needed until an endpoint has accepted, and holds a few hundred bytes.
 type Upgrade struct {
@@ -159,12 +159,11 @@ func (h *head) upgrade() (Upgrade, error) {
 	return u, nil
 }
 
-// isMQTT reports whether a sub-protocol is MQTT: the name in the specification, the other names that EMQX accepts,
-// and those that clients for 3.1 and 3.1.1 used. The version is in CONNECT, so all of them mean the same. Like EMQX it
-// ignores case.
+// isMQTT reports whether a sub-protocol is MQTT. It accepts the standard name, the other names that EMQX accepts, and the names that
+// clients for MQTT 3.1 and 3.1.1 used. CONNECT has the version, so all names mean the same. Like EMQX, it ignores case.
 func isMQTT(name string) bool {
 	switch strings.ToLower(name) {
-	case protocol, "mqtt-v3", "mqtt-v3.1.1", "mqtt-v5", "mqttv3.1", "mqttv3.1.1":
+	case mqttProtocol, "mqtt-v3", "mqtt-v3.1.1", "mqtt-v5", "mqttv3.1", "mqttv3.1.1":
 		return true
 	}
 	return false
