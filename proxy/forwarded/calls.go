@@ -6,7 +6,7 @@ import (
 )
 
 // Calls has the configured changes to an upstream's gRPC calls that do not depend on a client: constant header fields, such as a token, and
-// a path prefix. So they can also be applied to calls that have no client. The zero value changes nothing.
+// a path prefix. mqedge can therefore also apply them to its own calls, such as health checks. The zero value changes nothing.
 type Calls struct {
 	Own     Edits  // For the calls that mqedge makes itself.
 	Common  Edits  // The edits in Own that all listeners and routes to the upstream share. They apply to every call.

@@ -26,11 +26,11 @@ func (c Chain) Client() netip.AddrPort {
 	return c[0]
 }
 
-// Chain finds the client: the last address that is not trusted, or the first if all are trusted. Addresses before it are dropped,
+// Chain finds the client: the rightmost address that is not trusted, or the leftmost if all are trusted. Addresses before it are dropped,
 // because the client may have made them up. Call Chain only if the request comes from a trusted proxy.
 //
-// A proxy may give its client as "unknown", or hide the address. That proxy then counts as the client, if a later proxy names it.
-// Otherwise the chain is empty.
+// A proxy may give its client as "unknown", or hide the address. The next address, which is that proxy's own, then counts as the client.
+// If no address follows, the chain is empty.
 func (f Fields) Chain(trusted func(netip.Addr) bool) (Chain, error) {
 	xff, standard := parser{trusted: trusted}, parser{trusted: trusted}
 	for _, value := range f.XForwardedFor {

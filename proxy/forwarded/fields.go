@@ -9,7 +9,7 @@ import "strings"
 
 // Names of fields, as net/http writes them.
 const (
-	For    = "X-Forwarded-For" // in which mqedge names the client to endpoints
+	For    = "X-Forwarded-For" // mqedge uses it to tell endpoints the client's address.
 	RealIP = "X-Real-Ip"
 )
 
