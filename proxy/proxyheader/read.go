@@ -40,7 +40,8 @@ func Read(r io.Reader) (Header, []byte, error) {
 // ErrUnexpected describes a PROXY header from a peer that the listener does not expect to send one.
 var ErrUnexpected = errors.New("it looks like a PROXY protocol header from a peer that is not in proxy_protocol.trust")
 
-// Resembles is like [Begins], but five matching bytes are enough. That is all that crypto/tls reports of a stream that is not TLS.
+// Resembles reports whether b begins with a header's signature, or is at least five bytes of one. crypto/tls reports only five bytes of a
+// stream that is not TLS.
 func Resembles(b []byte) bool {
 	begins, known := Begins(b)
 	return begins || !known && len(b) >= 5

@@ -19,7 +19,8 @@ type TLS struct {
 	Verified         bool   // the client sent a certificate, and it was verified
 }
 
-// readTLS reads the extensions. ALPN and the server name are valid without an SSL extension, but not if it says that the client has no TLS.
+// readTLS reads the extensions. ALPN and the server name need no SSL extension. But if an SSL extension says that the client did not use
+// TLS, the result is empty.
 func readTLS(tlvs []proxyproto.TLV) (names TLS) {
 	for _, tlv := range tlvs {
 		switch tlv.Type {
@@ -62,8 +63,8 @@ func (n *TLS) readSSL(value []byte) {
 	}
 }
 
-// appendTLVs appends the extensions for an endpoint. EMQX uses the common name as user name without checking the verify
-// field, so an unverified name is never sent.
+// appendTLVs appends the extensions for an endpoint. EMQX can use the common name as the user name, and does not check the verify field. So
+// an unverified name is never sent.
 func (n *TLS) appendTLVs(dst []byte) []byte {
 	dst = appendText(dst, proxyproto.PP2_TYPE_ALPN, n.ALPN)
 	dst = appendText(dst, proxyproto.PP2_TYPE_AUTHORITY, n.ServerName)
