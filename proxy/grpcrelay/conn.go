@@ -16,8 +16,8 @@ type Writer interface {
 	Close()
 }
 
-// conn is the part of an HTTP/2 connection that [Client] and [Provider] share. Frames are appended to out, and [Group.Flush] writes them
-// all at once.
+// conn is the HTTP/2 state that [Client] (an accepted connection) and [Provider] (a dialled connection) share. Frames are appended to out,
+// and [Group.Flush] writes them all at once.
 type conn struct {
 	group  *Group
 	writer Writer

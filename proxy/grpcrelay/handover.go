@@ -8,8 +8,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// In an upgrade, a client's connection is handed over to the next process at a moment without open calls. A busy connection has no such
-// moment, so the frames of new calls are held back, undecoded, while the open calls finish. The next process handles these frames first.
+// In an upgrade of mqedge, a client's connection is handed over to the next process at a moment without open calls. A busy connection has
+// no such moment, so the frames of new calls are held back, undecoded, while the open calls finish. The next process handles them first.
 
 // SavedClient is the HTTP/2 state of a connection without open calls. Fields are only ever added, because the other process
 // may be another version.
@@ -174,7 +174,7 @@ func (cl *Client) heldFor() time.Duration {
 	return time.Duration(cl.group.now() - cl.held.since)
 }
 
-// Save returns the state of a connection that is HandoverReady. The connection must not receive anything until CancelHandover or HandedOver.
+// Save returns the state of a connection that is HandoverReady. The connection must receive nothing until CancelHandover or HandedOver.
 func (cl *Client) Save() SavedClient {
 	s := SavedClient{
 		Preface: cl.prefaceReceived, GotSettings: cl.gotSettings, LastStreamID: cl.highestStreamID,

@@ -29,7 +29,7 @@ const (
 // meters charge a group's memory to the budget.
 type meters struct {
 	calls     budget.Meter
-	essential budget.Meter // The reserve for hooks, for Options.Essential calls that do not fit otherwise.
+	essential budget.Meter // The reserve for EMQX's hooks. Options.Essential calls use it if they do not fit otherwise.
 	backlogs  budget.Meter // Only its Scarce method is used. The event loop charges unsent output.
 }
 

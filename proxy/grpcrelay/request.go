@@ -45,8 +45,8 @@ func (c *Call) endRequest() {
 	}
 }
 
-// truncatedSize limits how much of a refused request is kept for the handler. The frame in which the request is refused is kept only if
-// fewer bytes came before it. Later frames are dropped, so the handler may get much less.
+// truncatedSize limits how much of a refused request is kept for the handler. It is chosen to hold the longest MQTT topic. But the handler
+// may get much less, because it is called at the frame that is refused, and later frames are dropped.
 const truncatedSize = 80 << 10
 
 // bufferRequest collects a request, and calls the handler when it is complete or refused. The client's windows are returned at once, so
