@@ -55,7 +55,7 @@ func (x *exchange) bufferSizes() bufferSizes {
 }
 
 // adjustChargeForUpgrade is called when the connection becomes a WebSocket. From then on [upgradedBody.copy] charges its own buffers, so
-// the charge for the response's buffer is released. Nothing charges the TLS buffers, so memory is set aside for them.
+// the charge for the response's buffer is released. copy does not charge the TLS buffers, so memory is set aside for them.
 func (x *exchange) adjustChargeForUpgrade() {
 	b := x.conn.server.budget
 	x.shrinkCharge(copySize)

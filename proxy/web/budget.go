@@ -18,9 +18,9 @@ import (
 // request that dialled it. Idle connections to endpoints are closed when a request does not fit.
 
 const (
-	// requestMemory is the estimated bytes for a handler's stack and net/http's state.
+	// requestMemory estimates the bytes for a handler's stack and net/http's state.
 	requestMemory = 24 << 10
-	// endpointMemory is the same for the goroutines and buffers of a connection to an endpoint. With TLS, tlsMemory is added.
+	// endpointMemory estimates the bytes for the goroutines and buffers of a connection to an endpoint. With TLS, tlsMemory is added.
 	endpointMemory = 32 << 10
 	tlsMemory      = 48 << 10
 	// headCopies is how many copies of a request's head are in memory: as received, parsed, and on its way to the endpoint.

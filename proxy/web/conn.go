@@ -106,8 +106,8 @@ func (c *Conn) Close(why relay.Reason) {
 	go c.closeNow() // it may take a moment to send close_notify
 }
 
-// CloseGracefully implements [relay.Pair]. A request in progress is answered first, with "Connection: close". An idle connection stays open
-// for up to maxWait, because its client may be about to send a request. An upgraded connection is closed at once.
+// CloseGracefully implements [relay.Pair]. A request in progress is answered first, with "Connection: close" or HTTP/2's GOAWAY. An idle
+// HTTP/1 connection stays open for up to maxWait, because its client may be about to send a request. A WebSocket is closed at once.
 func (c *Conn) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

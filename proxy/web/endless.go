@@ -14,8 +14,8 @@ import (
 // minGrace is the minimum time that [Endless.Close] gives a response to finish, because most responses without a length do end soon.
 const minGrace = 5 * time.Second
 
-// Endless is a response in progress that has no Content-Length, and so may never end, such as server-sent events. It can be closed by
-// itself, for example to drain its endpoint. Its methods may be called concurrently, also after it has ended.
+// Endless is a response in progress that has no Content-Length, and so may never end, such as server-sent events. mqedge can end just this
+// response, for example to drain its endpoint. Its methods may be called concurrently, also after it has ended.
 type Endless struct {
 	Request            *http.Request // read-only
 	Since              time.Time     // when the request came

@@ -5,7 +5,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// net/http recovers the panics of a handler. But it also calls this package from goroutines of its own, where a panic would end the process:
+// net/http recovers the panics of a handler. But it also calls this package from its own goroutines, where a panic would end the process:
 // to read and write HTTP/2 frames, to send a body, to flush a response, and to copy an upgraded connection.
 
 // These texts say in the log where a panic has happened.

@@ -23,7 +23,7 @@ type stall struct {
 	cancel        context.CancelFunc
 	timer         *time.Timer
 	running       bool // The timer is running.
-	responseBegun bool // The response has begun.
+	responseBegun bool
 	lastActive    time.Time
 	waits         [2]int // The number of reads and writes that are waiting for the client, by direction.
 	stallReason   string // The reason for the access log, once the request has been ended.
