@@ -23,7 +23,7 @@ type SavedFrames struct {
 type SavedDecoder struct {
 	Frames  SavedFrames
 	Partial []byte // an incomplete header or control frame
-	WasOpen bool   // Decoder.wasInMessage
+	WasOpen bool   // a fragmented message was incomplete when Partial began
 }
 
 // SavedTerminator is like [SavedFollower] for a [Terminator], which documents the fields.

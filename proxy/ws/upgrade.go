@@ -113,7 +113,7 @@ func checkRequestLine(line []byte, whole bool) error {
 // isHTTP1 also accepts HTTP/1.0, which an nginx in front sends unless it has proxy_http_version.
 func isHTTP1(version string) bool { return version == "HTTP/1.1" || version == "HTTP/1.0" }
 
-// isKnownVersion reports whether a value of Sec-WebSocket-Version means the frames of RFC 6455. The drafts 7 and 8 have the same frames, and
+// isKnownVersion reports whether a value of Sec-WebSocket-Version means the frames of RFC 6455. Drafts 7 and 8 have the same frames, and
 // EMQX accepts them. Java-WebSocket 1.3 sends 8.
 func isKnownVersion(version string) bool { return version == "13" || version == "8" || version == "7" }
 
