@@ -47,9 +47,9 @@ func (b *boundary) atBoundary() bool { return b.state == inBody && b.left == 0 }
 
 func (b *boundary) isLost() bool { return b.state == lost }
 
-// header reads the header of a packet, or as much of it as p has, and returns the rest of p. b.state is inBody once
+// readHeader reads the header of a packet, or as much of it as p has, and returns the rest of p. b.state is inBody once
 // the header is complete.
-func (b *boundary) header(p []byte) []byte {
+func (b *boundary) readHeader(p []byte) []byte {
 	if b.state == inBody && len(p) >= 2 && p[1] < 0x80 { // Fast path: a complete header with a one-byte length.
 		b.first, b.left = p[0], uint32(p[1])
 		return p[2:]

@@ -204,7 +204,7 @@ func (r *reader) username(hasWill bool, level byte) (string, error) {
 
 // guessProtocol describes what a stream that is not MQTT seems to be, to help operators.
 func guessProtocol(b []byte) error {
-	mayStartWith := func(s string) bool {
+	mayStartWith := func(s string) bool { // b may be shorter than s, but at least three bytes must match.
 		return len(b) >= min(len(s), 3) && string(b[:min(len(b), len(s))]) == s[:min(len(b), len(s))]
 	}
 	switch {

@@ -22,7 +22,7 @@ const bridgeBit = 0x80
 
 // ConnectFields is a CONNECT packet that is split so that it can be changed and encoded again. The slices point into the packet.
 type ConnectFields struct {
-	Level          byte // read only
+	Level          byte // Append ignores changes to it; use ToLevel5.
 	Flags          byte
 	KeepAlive      uint16
 	Properties     Properties
@@ -34,7 +34,7 @@ type ConnectFields struct {
 	rest     []byte // will topic, will payload, user name and password
 }
 
-// SplitPacket returns the packet at the start of b, and the part of it that follows the length. The error is ErrIncomplete if b ends
+// SplitPacket returns the packet at the start of b, and its body, which follows the fixed header. The error is ErrIncomplete if b ends
 // before the packet does.
 func SplitPacket(b []byte) (packet, body []byte, err error) {
 	header, size, err := Sizes(b)
@@ -47,8 +47,8 @@ func SplitPacket(b []byte) (packet, body []byte, err error) {
 	return b[:size], b[header:size], nil
 }
 
-// Sizes reads the fixed header at the start of b. It returns the size of that header, and the size of the whole packet, which need not be in
-// b. The error is ErrIncomplete if b ends before the fixed header does.
+// Sizes reads the fixed header at the start of b. It returns the size of that header, and the size of the whole packet, which need not be
+// in b. The error is ErrIncomplete if b ends before the fixed header does.
 func Sizes(b []byte) (header, packet int, err error) {
 	if len(b) == 0 {
 		return 0, 0, ErrIncomplete
@@ -79,7 +79,7 @@ func (f *ConnectFields) split(body []byte) error {
 	if err != nil {
 		return err
 	}
-	header, err := r.take(4)
+	header, err := r.take(4) // level, flags and keepalive
 	if err != nil {
 		return err
 	}
@@ -108,13 +108,11 @@ func (f *ConnectFields) Bridge() bool { return f.protocol[len(f.protocol)-1]&bri
 func (f *ConnectFields) ToLevel5() bool {
 	last := len(f.protocol) - 1
 	name, level := string(f.protocol[2:last]), f.protocol[last]&^bridgeBit
-	switch {
-	case level == Level31 && name == "MQIsdp" && len(f.ClientID) > 0:
-	case level == Level311 && name == "MQTT" && (len(f.ClientID) > 0 || f.Flags&CleanStartFlag != 0):
-	default:
-		return false
-	}
-	if f.Flags&(hasUsername|hasPassword) == hasPassword {
+	hasID := len(f.ClientID) > 0
+	valid31 := level == Level31 && name == "MQIsdp" && hasID
+	valid311 := level == Level311 && name == "MQTT" && (hasID || f.Flags&CleanStartFlag != 0)
+	passwordWithoutUsername := f.Flags&(hasUsername|hasPassword) == hasPassword
+	if !(valid31 || valid311) || passwordWithoutUsername {
 		return false
 	}
 	f.protocol, f.Level = append([]byte("\x00\x04MQTT"), Level5|f.protocol[last]&bridgeBit), Level5

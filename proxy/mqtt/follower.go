@@ -70,12 +70,12 @@ func (f *Follower) QoS2Open() bool {
 	return f.fromClient.open > 0 || f.fromServer.open > 0 || f.client.isLost() || f.server.isLost()
 }
 
-// follow parses the next bytes of a stream, and counts its messages. own has the exchanges of the messages that this side publishes, and
-// other those of the messages that it acknowledges.
+// follow parses the next bytes from one side, and counts its PUBLISH packets. own has the exchanges of the messages that this side
+// publishes. other has the exchanges of the messages that it acknowledges.
 func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok bool) {
 	for b.state != lost {
 		if b.state >= beforeCode3 { // A reason code is due.
-			if p = b.reasonCode(p, other); len(p) == 0 {
+			if p = b.readReasonCode(p, other); len(p) == 0 {
 				break
 			}
 		}
@@ -87,7 +87,7 @@ func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok boo
 				return messages, true
 			}
 		}
-		p = b.header(p)
+		p = b.readHeader(p)
 		if b.state != inBody {
 			break
 		}
@@ -95,16 +95,16 @@ func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok boo
 		case publish:
 			messages++
 			if b.first>>1&3 == 2 { // QoS 2; 0x08 is DUP.
-				own.published(b.first&0x08 != 0)
+				own.onPublish(b.first&0x08 != 0)
 			}
 		case pubrec:
 			if b.left >= 3 { // A reason code follows the identifier. There is none before 5.0, and 5.0 may omit it for success.
 				b.state = beforeCode3
 			} else {
-				other.received(0)
+				other.onPubrec(0)
 			}
 		case pubrel:
-			own.released()
+			own.onPubrel()
 		case pubcomp:
 			other.end()
 		case DisconnectType >> 4:
@@ -117,10 +117,10 @@ func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok boo
 	return messages, b.state != lost
 }
 
-// reasonCode reads up to the reason code of a DISCONNECT or a PUBREC, and returns the rest of p.
-func (b *boundary) reasonCode(p []byte, other *exchanges) []byte {
+// readReasonCode reads up to the reason code of a DISCONNECT or a PUBREC, and returns the rest of p.
+func (b *boundary) readReasonCode(p []byte, other *exchanges) []byte {
 	if b.state != beforeDisconnectCode {
-		return b.pubrecCode(p, other)
+		return b.readPubrecCode(p, other)
 	}
 	if len(p) == 0 {
 		return nil
@@ -130,14 +130,14 @@ func (b *boundary) reasonCode(p []byte, other *exchanges) []byte {
 	return p[1:]
 }
 
-// pubrecCode reads the packet identifier and the reason code of a PUBREC (MQTT 5.0 section 3.5.2), or as much of them
+// readPubrecCode reads the packet identifier and the reason code of a PUBREC (MQTT 5.0 section 3.5.2), or as much of them
 // as p has, and returns the rest of p.
-func (b *boundary) pubrecCode(p []byte, other *exchanges) []byte {
+func (b *boundary) readPubrecCode(p []byte, other *exchanges) []byte {
 	for i, c := range p {
 		b.left--
 		if b.state == beforeCode1 {
 			b.state = inBody
-			other.received(c)
+			other.onPubrec(c)
 			return p[i+1:]
 		}
 		b.state++
@@ -152,8 +152,8 @@ type exchanges struct {
 	sawNonDup  bool   // a PUBLISH without DUP was seen
 }
 
-// published counts a PUBLISH, received a PUBREC, and released a PUBREL, by the rules in [Follower].
-func (e *exchanges) published(dup bool) {
+// onPublish begins an exchange, unless the PUBLISH is a retransmission by the rules in [Follower].
+func (e *exchanges) onPublish(dup bool) {
 	if !dup {
 		e.sawNonDup = true
 	} else if e.sawNonDup {
@@ -162,7 +162,7 @@ func (e *exchanges) published(dup bool) {
 	e.begin()
 }
 
-func (e *exchanges) received(code byte) {
+func (e *exchanges) onPubrec(code byte) {
 	switch {
 	case code >= 0x80:
 		e.end()
@@ -171,9 +171,9 @@ func (e *exchanges) received(code byte) {
 	}
 }
 
-func (e *exchanges) released() {
+func (e *exchanges) onPubrel() {
 	switch {
-	case e.unreleased == 0:
+	case e.unreleased == 0: // The exchange began on an earlier connection.
 		e.begin()
 	case e.unreleased < 0xff:
 		e.unreleased--

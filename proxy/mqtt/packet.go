@@ -9,6 +9,8 @@ import (
 	"math"
 )
 
+// This file has the packets with which mqedge acts as an MQTT client itself, as in health checks.
+
 // First bytes of packets whose flags are all 0 (MQTT 5.0 section 2.1.2).
 const (
 	PublishType    = 0x30
@@ -18,8 +20,8 @@ const (
 	DisconnectType = 0xe0
 )
 
-// AppendConnect appends a CONNECT packet without a will, of Level311 or Level5. "" means no user name or no password, except that a
-// password always comes with a user name, as 3.1.1 requires.
+// AppendConnect appends a CONNECT packet without a will. c.Level must be Level311 or Level5. An empty user name or password is omitted,
+// except that a password is always sent with a user name, as 3.1.1 requires.
 func AppendConnect(dst []byte, c Connect, password string) ([]byte, error) {
 	var flags byte
 	if c.CleanStart {
@@ -38,7 +40,7 @@ func AppendConnect(dst []byte, c Connect, password string) ([]byte, error) {
 	body = binary.BigEndian.AppendUint16(body, c.KeepAlive)
 	switch {
 	case c.Level == Level5 && c.SessionExpiry > 0:
-		body = binary.BigEndian.AppendUint32(append(body, 5, byte(SessionExpiry)), c.SessionExpiry)
+		body = binary.BigEndian.AppendUint32(append(body, 5, byte(SessionExpiry)), c.SessionExpiry) // 5 bytes of properties
 	case c.Level == Level5:
 		body = append(body, 0) // no properties
 	}
@@ -78,7 +80,7 @@ func appendPacket(dst []byte, first byte, body []byte) []byte {
 	return appendSized(append(dst, first), body)
 }
 
-// ReadPacket reads a packet of any type. body is the part of it that follows the length. A packet of more than max bytes is ErrTooLarge.
+// ReadPacket reads a packet of any type. body is the part after the fixed header. For more than max bytes, it returns ErrTooLarge.
 func ReadPacket(r *bufio.Reader, max int) (packet, body []byte, err error) {
 	for have := 2; ; have++ {
 		header, err := r.Peek(have)

@@ -55,7 +55,7 @@ func (p Properties) Has(id Property) bool {
 	return start < end
 }
 
-// Int returns the value of an integer property, or absent if it is not present.
+// Int returns the value of an integer property. If the property is missing, it returns the default value absent.
 func (p Properties) Int(id Property, absent uint32) uint32 {
 	start, end := p.find(id)
 	if start == end {
@@ -119,7 +119,8 @@ func (r *reader) validProperties() (Properties, error) {
 	for seen := uint64(0); len(list.b) > 0 && err == nil; {
 		var id Property
 		id, err = list.property()
-		if _, strings := id.Layout(); seen&(1<<id) != 0 && strings != 2 {
+		_, strings := id.Layout()
+		if isUserProperty := strings == 2; seen&(1<<id) != 0 && !isUserProperty {
 			err = errTwice
 		}
 		seen |= 1 << id

@@ -36,7 +36,7 @@ func readFirst(r io.Reader, buf []byte, parse func([]byte) error) ([]byte, error
 // errShort is returned if a field reaches beyond the bytes at hand.
 var errShort = errors.New("the data is truncated")
 
-// reader parses fields from the front of b.
+// reader consumes the fields of an MQTT packet from the front of b.
 type reader struct{ b []byte }
 
 func (r *reader) byte() (byte, error) {
