@@ -3,6 +3,7 @@ package takeover
 import "github.com/mqedge/mqedge/proxy/mqtt"
 
 // This file has the ways in which a [Move] finishes: the client continues with the new node, returns to the old node, or is disconnected.
+// Until then, the client's packets are held back in m.in[Client].
 
 // resume finishes the move. It sends the client's held packets to the node that serves the client from now on.
 func (m *Move) resume(node Peer, result Result) {
@@ -31,7 +32,7 @@ func (m *Move) returnToOld() {
 	m.resume(Old, Result{Stayed, m.result.Reason})
 }
 
-// awaitOld waits a limited time for the old node's PINGRESPs. If that node is sure to have the session, it serves the client meanwhile.
+// awaitOld waits a limited time for the old node's PINGRESPs. Unless a takeover may have begun, it forwards the client's packets meanwhile.
 func (m *Move) awaitOld() {
 	if m.ticks >= returnTimeoutTicks {
 		m.end(m.result.Reason)
@@ -61,8 +62,8 @@ func (m *Move) endWithoutOld() {
 	}
 }
 
-// takeoverEndedSession reports whether a new node found no session because the takeover itself ended the session. EMQX 6 does that if the
-// session expiry is 0.
+// takeoverEndedSession reports whether a new node found no session because the takeover itself ended the session. Recent releases of
+// EMQX 6 do that if the session expiry is 0.
 func (m *Move) takeoverEndedSession() bool {
 	if m.result.Reason != SessionMissing {
 		return false

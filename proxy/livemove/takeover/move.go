@@ -56,7 +56,7 @@ type Move struct {
 	ticks        int    // Calls of Tick since the current wait began.
 	stalledTicks int    // Calls of Stall in the wait for the old node.
 	ownPings     int    // The Move's own PINGREQs that the old node has not responded to.
-	clientPings  uint16 // The same for the client's PINGREQs. Their responses arrive first.
+	clientPings  uint16 // The client's earlier PINGREQs that are also unanswered. Their responses arrive first.
 	clientSent   bool   // The client has sent something since the last tick.
 	oldSent      bool   // The old node has sent something since the last tick.
 
@@ -75,9 +75,9 @@ func (s *Session) Begin() *Move {
 	return m
 }
 
-// Ready reports whether the caller may send a CONNECT to a new node now. If decided is false, the caller must ask again after the next
-// event. Otherwise obstacle says why it may not, or is None: the client and the old node are still connected, and the old node has
-// processed everything that it was sent.
+// Ready reports whether the caller may send a CONNECT to a new node now. That is allowed when the client and the old node are still
+// connected, and the old node has processed everything that it was sent. If decided is false, ask again after the next event. Otherwise
+// obstacle is None, or says why no CONNECT may be sent.
 func (m *Move) Ready() (obstacle Reason, decided bool) {
 	switch {
 	case m.closed[Old]:
@@ -97,7 +97,7 @@ func (m *Move) Ready() (obstacle Reason, decided bool) {
 }
 
 // Failed reports that a node was sent the CONNECT and has not taken the client. The caller has closed that connection. With Refused and
-// SessionMissing, the node has responded and has not taken the session over. With any other reason, it may have begun a takeover.
+// SessionMissing, the node has responded and does not have the client's session. With any other reason, it may have begun a takeover.
 func (m *Move) Failed(why Reason) {
 	// The reported reason is, by priority: a missing session, the first login with an unknown outcome, the latest refusal.
 	keepEarlier := m.failure == SessionMissing || m.maybeTakenOver
@@ -198,8 +198,8 @@ func (m *Move) Reads(p Peer) bool {
 	return m.consumesPacketsOf(p) || len(m.in[p]) < maxHeld
 }
 
-// WantsRescue reports whether the new node may have died with the only copy of the will. The caller then closes New, logs in at the old node
-// with the same CONNECT, closes that connection so that the will is published, and calls End.
+// WantsRescue reports whether the new node may have died with the only copy of the will. The caller then closes New, and logs in at the old
+// node with the same CONNECT. It closes that connection without DISCONNECT, so that the will is published, and calls End.
 func (m *Move) WantsRescue() bool { return m.phase == rescuing }
 
 // SlowClientStays reports whether the move was given up before any CONNECT, because a slow client has delayed the old node's PINGRESP.
@@ -242,6 +242,6 @@ func (m *Move) consumesPacketsOf(p Peer) bool {
 // clientIsLeaving reports whether the client has closed its connection or has sent a normal DISCONNECT.
 func (m *Move) clientIsLeaving() bool { return m.closed[Client] || m.heldDisconnect() != nil }
 
-// oldHasCaughtUp reports whether the client is held, and the old node has responded to every PINGREQ of the Move. The node has then processed
-// everything that the client sent before.
+// oldHasCaughtUp reports whether the client is held, and the old node has responded to every PINGREQ of the Move. The node has then
+// processed everything that the client sent before.
 func (m *Move) oldHasCaughtUp() bool { return m.phase == holding && m.ownPings == 0 }

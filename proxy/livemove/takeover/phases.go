@@ -8,8 +8,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// phase is the state of a [Move]. A successful move goes from pausing to replaying, and then to finished. From the phase holding on, the
-// client is held: its packets are buffered instead of forwarded.
+// phase is the state of a [Move], which moves a client from the old node to a new node. A successful move runs through the first five
+// phases in order. From the phase holding on, the client is held: its packets are buffered instead of forwarded.
 type phase uint8
 
 const (
@@ -73,7 +73,7 @@ func (m *Move) step() {
 // pause begins to hold the client at the end of its current packet, unless an obstacle has appeared by then.
 func (m *Move) pause() {
 	m.completePacket(Client, Old, client)
-	if _, hasObstacle := m.Ready(); hasObstacle { // Before the client is held, Ready can only decide against a CONNECT.
+	if _, hasObstacle := m.Ready(); hasObstacle { // In this phase, Ready is decided only if there is an obstacle.
 		return
 	}
 	if !m.session.atBoundary(client) {

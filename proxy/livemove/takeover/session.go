@@ -122,7 +122,7 @@ func (s *Session) followAll(from side, p []byte) {
 	s.setPosition(from, st)
 }
 
-// skip passes over n bytes of one side. If one of them had to be read, the position in the packets is lost for good.
+// skip passes over n bytes of one side. If any of them needed parsing, the packet boundaries are lost for good.
 func (s *Session) skip(from side, n int) {
 	st := s.position(from)
 	switch {
@@ -205,8 +205,7 @@ func (s *Session) isUnacked(id uint16) bool {
 // inRun reports whether an identifier is part of the run, which may wrap around.
 func (s *Session) inRun(id uint16) bool { return id-s.runStart < s.runLen }
 
-// delivered notes that the client was sent the message with this identifier. The identifier begins or extends the run if it can, and is a stray
-// otherwise.
+// delivered notes that the client was sent the message with this identifier. It begins or extends the run, or else becomes a stray.
 func (s *Session) delivered(id uint16) {
 	if s.isUnacked(id) { // The message is repeated.
 		return
