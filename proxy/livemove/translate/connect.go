@@ -42,8 +42,8 @@ func (s Settings) Changes(c Client) bool {
 	return s.translates(c)
 }
 
-// Prepare returns the CONNECT packet that an endpoint gets in place of the client's, and the translator for all further bytes. It returns nil
-// unless [Settings.Changes] holds for the client. It also returns nil for an invalid packet, which the endpoint has to judge as it is.
+// Prepare returns the CONNECT packet that an endpoint gets in place of the client's, and the translator for all further bytes. It returns
+// nil unless [Settings.Changes] holds for the client. It also returns nil for an invalid packet, which the endpoint has to judge as it is.
 func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) {
 	f, err := mqtt.SplitConnect(connect)
 	if err != nil {
@@ -66,7 +66,7 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 		t.terms.Grace = s.Grace
 		f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.terms.Expiry, s.Grace))
 	}
-	// An exempt session needs the delay too, or a takeover would publish its will. The end of the session still publishes it at once.
+	// The will is delayed even if the expiry stays 0, or a takeover would publish it. The end of the session still publishes it at once.
 	if s.delaysWill(c) {
 		f.WillProperties = f.WillProperties.With(mqtt.WillDelay, s.Grace)
 	}
@@ -89,7 +89,7 @@ func (s Settings) translates(c Client) bool {
 	return s.SessionExpiry > 0 && !movesAsItIs
 }
 
-// exempts reports whether a session with this expiry gets no grace.
+// exempts reports whether this session expiry is left as it is, instead of being raised to Grace.
 func (s Settings) exempts(expiry uint32) bool { return s.KeepZeroExpiry && expiry == 0 }
 
 // delaysWill reports whether the client has a will that would be published before the grace has passed.

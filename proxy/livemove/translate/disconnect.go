@@ -22,9 +22,9 @@ func (t *Translator) translateDisconnect(dst []byte, h *header) []byte {
 	return mqtt.AppendDisconnectWith(dst, code, properties.With(mqtt.SessionExpiry, t.terms.Grace))
 }
 
-// mustKeepGrace reports whether a DISCONNECT that lowers the session expiry below the grace must be overridden. When the expiry falls to 0,
-// EMQX drops a delayed will, and the unacknowledged messages of shared subscriptions. That is acceptable only if the client wants no will
-// and really lowers its own expiry, because it would then lose the same messages without mqedge.
+// mustKeepGrace reports whether the session expiry in a DISCONNECT must be replaced with the grace. When the expiry falls to 0, EMQX drops
+// a delayed will, and the unacknowledged messages of shared subscriptions. So a lower expiry may pass only if the client wants no will,
+// and it is also below the expiry that the client had asked for. Such a client would lose the same messages without mqedge.
 func (t *Translator) mustKeepGrace(code byte, properties mqtt.Properties) bool {
 	expiry := properties.Int(mqtt.SessionExpiry, t.terms.Grace)
 	if expiry >= t.terms.Grace {

@@ -2,9 +2,11 @@ package translate
 
 import "io"
 
-// fromServer appends the MQTT 3 form of the header of an endpoint's MQTT 5 packet, and sets how many of the following bytes are dropped and
-// copied. It appends nothing while h is incomplete. Properties are dropped, and so are the reason codes that MQTT 3 lacks. MQTT 3 has no
-// DISCONNECT from the server, so that packet ends the stream with io.EOF.
+// This file translates the packets of an endpoint that speaks MQTT 5 for a client that speaks MQTT 3. They lose their properties, and the
+// reason codes that MQTT 3 lacks.
+
+// fromServer appends the translation of a packet's header, which is all fields before the properties. It sets t.down to drop or copy the
+// rest of the packet. It appends nothing while h is incomplete. MQTT 3 has no DISCONNECT from the server, so that packet returns io.EOF.
 func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 	d := &t.down
 	switch kind := h.bytes[0] >> 4; kind {
@@ -113,7 +115,7 @@ func ReturnCode(code byte) byte {
 	switch {
 	case code < firstFailure: // This is success, or the refusal of a broker that does not know MQTT 5.
 		return code
-	case code <= unsupportedVersion: // The codes before it are unspecific errors and protocol errors.
+	case code <= unsupportedVersion: // 0x80 to 0x83 are unspecific errors and protocol errors.
 		return returnUnacceptableVersion
 	case code == invalidClientID:
 		return returnIdentifierRejected

@@ -10,8 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// MaxHeld is the most that is buffered in one direction. It is the size of the largest header, which in this package means all fields
-// before the properties: the fixed header, a topic, a packet identifier and the length of the properties.
+// MaxHeld is the maximum number of bytes buffered in one direction. It is the size of the largest header, which in this package means all
+// fields before the properties: the fixed header, a topic, a packet identifier and the length of the properties.
 const MaxHeld = 5 + 2 + 65535 + 2 + 4
 
 // packetIDSize is the size of a packet identifier.
@@ -45,15 +45,15 @@ type Translator struct {
 	frames   *ws.Decoder // It decodes the client's frames, and is nil without WebSocket.
 }
 
-// terms are what is remembered of CONNECT.
+// terms has the values from the client's CONNECT that later packets depend on.
 type terms struct {
 	Grace  uint32 // The minimum session expiry in seconds; see [Settings]. It is 0 if the expiry was not raised to a minimum.
 	Expiry uint32 // The session expiry that the client would have without the grace.
 	Level  byte   // The client's protocol level.
-	Bridge bool
+	Bridge bool   // The client is another broker.
 }
 
-// direction is the position in the packets of one sender. The fields are exported because they are saved for an upgrade.
+// direction is the parser state for the packets of one sender. The fields are exported because they are saved for an upgrade.
 type direction struct {
 	Held    []byte // An incomplete header.
 	Drop    uint32 // How many of the next bytes are dropped.
@@ -84,8 +84,8 @@ func (t *Translator) FromClient(dst, p []byte) (out []byte, err error) {
 	return out, err
 }
 
-// FromServer is like FromClient for the bytes of the endpoint, beginning with CONNACK. The result may be p itself. The error is [io.EOF] after
-// the endpoint's DISCONNECT, which the client cannot be sent.
+// FromServer is like FromClient for the bytes of the endpoint, beginning with CONNACK. The result may be p itself. The error is [io.EOF]
+// after the endpoint's DISCONNECT, which the client cannot be sent.
 func (t *Translator) FromServer(dst, p []byte) ([]byte, error) {
 	if !t.Translates() {
 		return p, nil
@@ -96,8 +96,8 @@ func (t *Translator) FromServer(dst, p []byte) ([]byte, error) {
 // Buffered returns the memory that incomplete headers take.
 func (t *Translator) Buffered() int { return cap(t.up.Held) + cap(t.down.Held) }
 
-// rewrite appends the translation of the next bytes of one direction to dst. The header of each packet is translated, and decides how many of the
-// bytes after it are dropped and copied. An error ends the direction.
+// rewrite appends the translation of the next bytes of one direction to dst. The header of each packet is translated, and decides how many
+// of the bytes after it are dropped and copied. An error ends the direction.
 func (t *Translator) rewrite(d *direction, dst, p []byte) (_ []byte, err error) {
 	for len(p) > 0 && !d.Ended {
 		var used int
@@ -127,7 +127,7 @@ func (t *Translator) rewrite(d *direction, dst, p []byte) (_ []byte, err error) 
 	return dst, err
 }
 
-// completeHeader adds as much of p to the held bytes as the header needs next. It returns how many bytes that were.
+// completeHeader moves bytes from p to d.Held until the header is complete, and then translates it. taken is the number of bytes moved.
 func (t *Translator) completeHeader(d *direction, dst, p []byte) (_ []byte, taken int, err error) {
 	for {
 		var need int

@@ -6,6 +6,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
+// This file translates the packets of an MQTT 3 client for an endpoint that expects MQTT 5. Each function handles a packet's header, and
+// records in t.up how many bytes follow it. [Translator.rewrite] then passes those bytes on.
+
 // Subscription options that MQTT 3.1.1 lacks (MQTT 5.0 section 3.8.3.1). EMQX ignores these bits for older clients, but sets
 // retainAsPublished for bridges. translateFilter does the same.
 const noLocal, retainAsPublished = 0x04, 0x08
