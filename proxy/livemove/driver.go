@@ -18,31 +18,32 @@ const (
 	starting  stage = iota // The streams are being added.
 	aligning               // Each direction is relayed up to its next packet boundary.
 	moving                 // The state machine decides where bytes go.
-	rejoining              // The client and one endpoint are relayed until they can be a pair again.
+	rejoining              // The driver relays between the client and one endpoint, until the relay can take them back.
 	ending                 // The streams are being closed.
 	over
 )
 
-// driver does the I/O of a live move. It runs the state machine, a [takeover.Move], on three streams (legs): the client, the old node and
-// the new node. The logins at other nodes block, so a separate goroutine does them, the [search].
+// driver does the I/O of a live move, which moves a connected client to another node. Normally the relay forwards between the client and
+// its endpoint, as a pair. The driver splits that pair, and runs the state machine, a [takeover.Move], on three streams (legs): the client,
+// the old node and the new node. The logins at other nodes block, so a separate goroutine does them, the [search].
 //
 // The driver's methods run as events of one [relay.Group], and so never overlap. The legs only buffer what they receive. step processes
 // those bytes at the end of each iteration of the event loop.
 type driver struct {
 	*Move
 	group    relay.Group
-	saved    relay.Saved // the counts and limits of the pair
+	saved    relay.Saved // The pair's byte counts and timeouts, from when it was split.
 	machine  *takeover.Move
 	stage    stage
 	began    time.Time
 	deadline time.Time // When the current stage times out, or the state machine gets its next tick.
 
-	ready    chan<- string // Set while the search waits for permission to send CONNECT; see notifySearch.
-	rescue   chan struct{} // Closed to make the search publish the will; see [takeover.Move.WantsRescue].
-	rescuing bool          // rescue has been closed.
+	searchWaiter chan<- string // Set while the search waits for permission to send CONNECT; see notifySearch.
+	rescue       chan struct{} // Closed to make the search publish the will; see [takeover.Move.WantsRescue].
+	rescuing     bool          // rescue has been closed.
 
-	searchEnded bool // No login is outstanding, and none will begin.
-	abandoned   bool // There was a panic, so the state machine, the follower and the rewriters are not used any more.
+	searchEnded bool // No login is in flight, and none will begin.
+	abandoned   bool // There was a panic, so the state machine, the [Follower] and the [Rewriters] are not used any more.
 
 	pressure backpressure
 
@@ -57,7 +58,7 @@ type Error takeover.Reason
 
 func (e Error) Error() string { return "the live move failed: " + takeover.Reason(e).Text() }
 
-// startDriver takes over the sockets of a detached pair, the relayed client and its endpoint. detached.CanSplit must be true.
+// startDriver takes over the sockets of a detached pair. detached.CanSplit must be true.
 func startDriver(m *Move, detached *relay.Detached) *driver {
 	d := &driver{Move: m, began: time.Now(), pressure: backpressure{lastActive: time.Now()}, rescue: make(chan struct{})}
 	for peer := range d.legs {
@@ -114,7 +115,7 @@ func (d *driver) abandon() {
 // giveUp is called when no endpoint has taken the client. If the state machine has not begun, the client simply goes on with its endpoint.
 func (d *driver) giveUp(why string) {
 	d.result.Reason = why
-	d.ready = nil
+	d.searchWaiter = nil
 	if d.machine == nil {
 		d.enter(rejoining)
 		return
@@ -122,7 +123,7 @@ func (d *driver) giveUp(why string) {
 	d.machine.GiveUp(cmp.Or(takeover.ReasonNamed(why), takeover.Closing))
 }
 
-// stop ends a move that has not finished by itself. No login is outstanding.
+// stop is called when the search has ended, so that no login is in flight. It ends the move, unless that has finished by itself.
 func (d *driver) stop() {
 	d.searchEnded = true
 	if d.stage == moving {
@@ -195,15 +196,15 @@ func (d *driver) beginIfAligned() {
 func (d *driver) eitherSideClosed() bool { return d.legs[takeover.Client].closed || d.server.closed }
 
 // searchWaits reports whether the search waits to learn if it may send CONNECT.
-func (d *driver) searchWaits() bool { return d.ready != nil }
+func (d *driver) searchWaits() bool { return d.searchWaiter != nil }
 
 // notifySearch tells the waiting search what keeps it from sending CONNECT, or "" if nothing does.
 func (d *driver) notifySearch(obstacle string) {
-	d.ready <- obstacle
-	d.ready = nil
+	d.searchWaiter <- obstacle
+	d.searchWaiter = nil
 }
 
-// rejoin gives the client and its endpoint back to the relay. With TLS 1.3 that must wait until the new endpoint is between two records.
+// rejoin gives the client and its endpoint back to the relay. With TLS 1.3, it must wait until the new endpoint is between two TLS records.
 func (d *driver) rejoin() {
 	client := d.legs[takeover.Client]
 	client.forwardAll(d.server)

@@ -16,8 +16,8 @@ type Packets interface {
 	AtClientBoundary() bool
 }
 
-// Follower wraps a connection's [Packets], and also keeps what a live move needs to log the client in at another node. It is stored as the
-// [relay.Follower] of the connection's pair, so connections that cannot move need no field for it.
+// Follower watches a relayed connection, and keeps what a live move needs to log the client in at another node. It wraps the connection's
+// [Packets] and takes their place as the [relay.Follower], so that connections which cannot move need no field for it.
 type Follower struct {
 	packets Packets
 	session takeover.Session // It contains the password. It is not a pointer, because a separate allocation would take more memory.

@@ -8,8 +8,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// Rewriters change the bytes between a client and its endpoint, so that a client which could not move live looks like one that can. A client
-// may have either, both or neither:
+// Rewriters change the bytes between a client and its endpoint, so that a client which could not move live looks like one that can. A
+// client may have either, both or neither:
 //
 //	client ⇄ Terminator ⇄ Translator ⇄ follower ⇄ endpoint
 //

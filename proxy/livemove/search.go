@@ -21,7 +21,7 @@ import (
 type search struct {
 	*Move
 	driver      *driver     // nil before the first Hold
-	obstacle    string      // Why Hold has ended the search.
+	obstacle    string      // Why Hold has forbidden a CONNECT, or "".
 	cancelReset func() bool // Stops s.ctx from resetting the latest connection. It returns false if the reset has already begun.
 }
 
@@ -46,14 +46,14 @@ func (s *search) prepareLogin() {
 	login.Header = login.Dialer.AppendHeader(nil, &opening)
 }
 
-// run logs in at other endpoints and gives the driver the result. It then waits for the end of the move, because the driver may need one more
-// login to publish the will.
+// run logs in at other endpoints and gives the driver the result. It then waits for the end of the move, because the driver may need one
+// more login to publish the will.
 func (s *search) run() {
 	var next reach.Endpoint
 	var response reach.Response
 	var err error
-	returned := s.guarded(func() { next, response, err = s.options.Login.Run() })
-	if !returned {
+	noPanic := s.guarded(func() { next, response, err = s.options.Login.Run() })
+	if !noPanic {
 		s.endAfterPanic()
 		return
 	}
@@ -136,10 +136,10 @@ func (s *search) Open(d *dial.Dialer, addr string, header []byte) (dial.Conn, []
 // Canceled reports whether a close of the connection was requested.
 func (s *search) Canceled() bool { return s.firstClose().reason != "" }
 
-// Left reports whether nobody needs the login any more, because the client has gone or the move has ended.
+// Left reports whether the login is no longer needed, because the client has gone or the move has ended.
 func (s *search) Left() bool { return s.deserted.Load() || s.ctx.Err() != nil }
 
-// Authenticate fails, because the client's CONNECT has no authentication method.
+// Authenticate always fails. A client that can move uses no enhanced authentication, so the endpoint must not ask for it.
 func (s *search) Authenticate(io.ReadWriter, []byte) error { return mqtt.ErrNotConnack }
 
 // Hold waits until the driver holds back the client's packets, and reports whether CONNECT may be sent. Its first call starts the driver.
@@ -152,7 +152,7 @@ func (s *search) Hold() bool {
 		return false
 	}
 	ready := make(chan string, 1)
-	d.post(func() { d.ready = ready })
+	d.post(func() { d.searchWaiter = ready })
 	select {
 	case s.obstacle = <-ready:
 	case <-s.ctx.Done():
