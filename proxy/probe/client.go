@@ -21,20 +21,21 @@ const (
 	webSocketPath   = "/mqtt"     // EMQX's default
 )
 
-// ErrUnreachable is part of the error of [Login.Open] if the endpoint does not accept TCP connections, or closes them without a response, as
-// EMQX does while it starts.
+// ErrUnreachable is part of the error of [Login.Open] if the endpoint does not accept TCP connections, or closes them without a response,
+// as EMQX does while it starts.
 var ErrUnreachable = errors.New("cannot connect")
 
 // ErrRefused is part of the error of [Login.Open] if the endpoint responds with a CONNACK that refuses the client.
 var ErrRefused = errors.New("the login is refused")
 
-// Login says how a [Client] connects. It uses MQTT 5, because EMQX's ignore_loop_deliver would keep an older client from getting its own messages.
+// Login has the settings with which a [Client] connects. It uses MQTT 5, because EMQX's ignore_loop_deliver would keep an older client from
+// getting its own messages.
 type Login struct {
 	Dialer                       dial.Dialer
 	WebSocket                    bool
 	ClientID, Username, Password string
 	Topics                       []string // The client subscribes to them.
-	Gate                         *Gate    // It may be nil.
+	Gate                         *Gate    // It stops further logins at a host after one has failed. It may be nil.
 
 	// Only SurvivesTakeover and TrySubscription ask for more than a clean session.
 	resume        bool

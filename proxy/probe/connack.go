@@ -42,45 +42,45 @@ func readConnack(r *bufio.Reader, connectLevel byte) (connack, error) {
 	return connack{code: parsed.ReasonCode, level: level, connectLevel: connectLevel, sessionPresent: parsed.SessionPresent}, nil
 }
 
-func (a connack) accepted() bool { return a.code == 0 }
+func (c connack) accepted() bool { return c.code == 0 }
 
 // malformed reports whether the endpoint could not parse the CONNECT, as after a PROXY header that it did not expect.
-func (a connack) malformed() bool {
-	if a.level == mqtt.Level5 {
-		return a.code >= 0x80 && a.code <= 0x83
+func (c connack) malformed() bool {
+	if c.level == mqtt.Level5 {
+		return c.code >= 0x80 && c.code <= 0x83 // unspecified error, malformed packet, protocol error, implementation specific error
 	}
-	return a.code == 1 && a.connectLevel == mqtt.Level311 // In 3.1.1, EMQX maps 0x80 to 0x83 to "unacceptable protocol version".
+	return c.code == 1 && c.connectLevel == mqtt.Level311 // In 3.1.1, EMQX reports all these errors as "unacceptable protocol version".
 }
 
-// rejectsLevel reports whether the endpoint says that it does not know this version of MQTT.
-func (a connack) rejectsLevel() bool {
-	return a.code == 0x84 || a.code == 1 && a.level == mqtt.Level311
+// rejectsLevel reports whether the endpoint does not support the CONNECT's version. The code for that is 0x84 in MQTT 5.0, and 1 in 3.1.1.
+func (c connack) rejectsLevel() bool {
+	return c.code == 0x84 || c.code == 1 && c.level == mqtt.Level311
 }
 
 // healthError turns a CONNACK that refuses the probe into the result of the health check. It returns nil if the refusal is about the probe
 // itself, such as its credentials, and so says nothing against the endpoint's health.
-func (a connack) healthError() error {
-	if a.isAuthFailure() {
+func (c connack) healthError() error {
+	if c.isAuthFailure() {
 		return nil
 	}
-	if a.level == mqtt.Level311 {
+	if c.level == mqtt.Level311 {
 		switch {
-		case a.code == 1 && a.connectLevel == mqtt.Level5: // it only knows 3.1.1
+		case c.code == 1 && c.connectLevel == mqtt.Level5: // The broker knows only 3.1.1.
 			return nil
-		case a.code == 2: // identifier rejected
+		case c.code == 2: // identifier rejected
 			return nil
 		}
-		return fmt.Errorf("answers CONNECT with %d %s", a.code, strings.ToLower(mqtt.CodeName(a.level, a.code)))
+		return fmt.Errorf("answers CONNECT with %d %s", c.code, strings.ToLower(mqtt.CodeName(c.level, c.code)))
 	}
-	switch a.code {
+	switch c.code {
 	case 0x84, 0x85: // unsupported protocol version, invalid client id
 		return nil
 	case mqtt.ServerBusy, mqtt.QuotaExceeded: // EMQX sends these if a client reconnects too fast, or exceeds a tenant's or licence's quota
 		return nil
 	case mqtt.UseAnotherServer, mqtt.ServerMoved:
-		return balancer.Draining{Reason: "answers CONNECT with " + reasonCode(a.code)}
+		return balancer.Draining{Reason: "answers CONNECT with " + reasonCode(c.code)}
 	}
-	return fmt.Errorf("answers CONNECT with %s", reasonCode(a.code))
+	return fmt.Errorf("answers CONNECT with %s", reasonCode(c.code))
 }
 
 // disconnected returns the error for a DISCONNECT packet with this body. Only MQTT 5.0 endpoints send one.
@@ -96,13 +96,13 @@ func disconnected(body []byte) error {
 	return errors.New(text)
 }
 
-// reasonCode names a code of MQTT 5.0 section 2.4.
+// reasonCode formats a reason code of MQTT 5.0 (section 2.4) for operators, such as "0x89 server busy".
 func reasonCode(code byte) string {
 	name := strings.ToLower(mqtt.CodeName(mqtt.Level5, code))
 	switch {
 	case code == 0x00:
 		name = "normal disconnection" // Only a DISCONNECT gets here with 0, because a CONNACK with 0 is a success.
-	case code == 0x8e:
+	case code == mqtt.SessionTakenOver:
 		name += ", because another edge probes with the same client id"
 	case !mqtt.IsKnownReasonCode(code): // The name has the number already.
 		return name

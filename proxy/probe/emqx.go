@@ -37,6 +37,7 @@ type EMQX struct {
 	statusOnly map[string]bool // addresses without availability_check
 }
 
+// errNoSuchAPI makes the probe fall back to /status.
 var errNoSuchAPI = errors.New("no availability_check")
 
 // Probe implements [balancer.Prober].
@@ -95,7 +96,8 @@ func checkAvailability(path string, r *http.Response) error {
 		http.StatusUnauthorized, http.StatusForbidden: // before EMQX 5.4 it requires credentials
 		return errNoSuchAPI
 	case http.StatusServiceUnavailable:
-		if r.Header.Get("Retry-After") != "" && !strings.Contains(body(r), "NODE_EVACUATING") {
+		isStarting := r.Header.Get("Retry-After") != "" && !strings.Contains(body(r), "NODE_EVACUATING")
+		if isStarting {
 			return fmt.Errorf("%w: EMQX is starting", unexpectedStatus(path, r))
 		}
 		return balancer.Draining{Reason: "EMQX is evacuating, rebalancing or purging this node"}

@@ -45,7 +45,8 @@ func probeResult(ctx context.Context, err error) error {
 
 func isClosed(err error) bool { return errors.Is(err, errClosed) || dial.IsClosedByPeer(err) }
 
-// markUnanswered marks err as a [balancer.ErrUnanswered] if the endpoint has closed the connection. Use it only if no response has arrived.
+// markUnanswered marks err as a [balancer.ErrUnanswered] if the endpoint has closed the connection, because it may only be limiting its
+// connection rate. Use it only if no response has arrived.
 func markUnanswered(err error) error {
 	if isClosed(err) {
 		return dial.Unanswered(err)

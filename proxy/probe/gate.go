@@ -25,7 +25,7 @@ type hostGate struct {
 	failure error
 }
 
-// enter waits until a connection may log in. Unless it fails, the caller must call leave with the failure of its login, or with nil.
+// enter waits until c may log in. Unless enter fails, the caller must call leave afterwards, with the error of its login or with nil.
 func (g *Gate) enter(c *conn) (leave func(failure error), err error) {
 	if g == nil {
 		return func(error) {}, nil

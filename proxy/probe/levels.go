@@ -10,17 +10,17 @@ import (
 )
 
 const (
-	// level311TTL is how long an endpoint that has needed MQTT 3.1.1 is not probed with 5.0, which old brokers log as an error.
+	// level311TTL is how long an endpoint that has needed MQTT 3.1.1 is probed only with that version. Old brokers log 5.0 as an error.
 	level311TTL = 10 * time.Minute
-	// level5TTL is how long an endpoint is known to speak MQTT 5.0 after such a CONNACK. In that time, a closed connection counts as a
+	// level5TTL is how long a CONNACK of MQTT 5.0 proves that the endpoint speaks 5.0. In that time, a closed connection counts as a
 	// failure, and causes no fallback to 3.1.1.
 	level5TTL = time.Minute
 )
 
 // negotiate probes with MQTT 5.0, falls back to 3.1.1 if the endpoint does not seem to speak 5.0, and caches the level that works.
 //
-// An EMQX at its connection limit closes connections just as an old broker does, so it can be mistaken for one. In 3.1.1 it has only one
-// return code for being busy, evacuating and failing. A failure in 3.1.1 therefore makes the probe start again with 5.0.
+// An EMQX at its connection limit closes connections just as an old broker does, so 3.1.1 may be cached by mistake. But 3.1.1 has only one
+// return code for a busy, an evacuating and a failing node. So after a failure with the cached 3.1.1, the probe tries 5.0 again.
 func (m MQTT) negotiate(ctx context.Context, addr string) attempt {
 	if m.Level != 0 {
 		return m.try(ctx, addr, m.Level)

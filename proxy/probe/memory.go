@@ -28,31 +28,31 @@ type expiring[T any] struct {
 }
 
 // get returns the value of an endpoint, or the zero value if it has none.
-func (b *ttlCache[T]) get(addr string) (value T) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if k := b.entries[addr]; time.Now().Before(k.until) {
-		return k.value
+func (c *ttlCache[T]) get(addr string) (value T) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if entry := c.entries[addr]; time.Now().Before(entry.until) {
+		return entry.value
 	}
 	return value
 }
 
-func (b *ttlCache[T]) set(addr string, value T, period time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (c *ttlCache[T]) set(addr string, value T, ttl time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	now := time.Now()
-	if b.entries == nil {
-		b.entries = make(map[string]expiring[T])
+	if c.entries == nil {
+		c.entries = make(map[string]expiring[T])
 	}
-	if now.Sub(b.lastSweep) > sweepInterval {
-		maps.DeleteFunc(b.entries, func(_ string, k expiring[T]) bool { return !now.Before(k.until) })
-		b.lastSweep = now
+	if now.Sub(c.lastSweep) > sweepInterval {
+		maps.DeleteFunc(c.entries, func(_ string, entry expiring[T]) bool { return !now.Before(entry.until) })
+		c.lastSweep = now
 	}
-	b.entries[addr] = expiring[T]{value, now.Add(period)}
+	c.entries[addr] = expiring[T]{value, now.Add(ttl)}
 }
 
-func (b *ttlCache[T]) delete(addr string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	delete(b.entries, addr)
+func (c *ttlCache[T]) delete(addr string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.entries, addr)
 }

@@ -13,13 +13,13 @@ type Options struct {
 
 	Path, Authorization          string  // For http and emqx.
 	ClientID, Username, Password string  // For mqtt.
-	Memory                       *Memory // As in [MQTT].
+	Memory                       *Memory // What earlier mqtt probes have learned. It may be nil.
 
 	Replaces balancer.Prober // The new prober keeps what this one has learned. It may be nil.
 }
 
-// New returns the prober for a health check. An HTTP or gRPC server on another port is not the one that clients use, so it gets no PROXY
-// header. EMQX's dashboard speaks plain HTTP, whatever the other listeners do.
+// New returns the prober for a health check. If an HTTP or gRPC check has its own port, it reaches another server than clients do, and so
+// sends no PROXY header. The HTTP check then uses no TLS either. EMQX's dashboard speaks plain HTTP, whatever the other listeners do.
 func New(o Options) balancer.Prober {
 	d := o.Dialer
 	switch o.Type {
@@ -42,6 +42,6 @@ func New(o Options) balancer.Prober {
 		}
 		return p
 	}
-	d.TLS = nil
+	d.TLS = nil // The tcp check makes no TLS handshake.
 	return AtPort{Port: o.Port, Prober: TCP{Dialer: d}}
 }

@@ -6,6 +6,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
+// This file has one-off tests of how a broker treats sessions. They are not health checks.
+
 // KeepsNoSessions reports whether a broker lacks persistent sessions. It logs in twice with the same client id, and returns true if the
 // second CONNACK has no Session Present. It returns false after any failure. The test session expires within seconds.
 func (m MQTT) KeepsNoSessions(ctx context.Context, addr string) bool {
@@ -19,7 +21,7 @@ func (m MQTT) KeepsNoSessions(ctx context.Context, addr string) bool {
 	var response connack
 	m.Level, m.SkipPing = mqtt.Level5, true
 	for range 2 {
-		if _, err := m.exchange(ctx, addr, packet, &response); err != nil || !response.accepted() { // exchange returns nil for a refused password.
+		if _, err := m.exchange(ctx, addr, packet, &response); err != nil || !response.accepted() { // A refused password is no error.
 			return false
 		}
 	}
@@ -44,7 +46,8 @@ func (l Login) SurvivesTakeover(ctx context.Context, from, to string, expiry uin
 	return second.sessionPresent, nil
 }
 
-// ErrNoSharing is the SUBACK code "Shared Subscriptions not supported". A refusal by an ACL has another code.
+// ErrNoSharing is the error of [Login.TrySubscription] if the broker does not support shared subscriptions for such a session. A refusal by
+// an ACL has another SUBACK code.
 const ErrNoSharing = subscriptionRefused(0x9e)
 
 // TrySubscription logs in, subscribes to filter and disconnects. expiry is the session expiry in seconds. The context must have a deadline.
