@@ -18,24 +18,24 @@ func (r Report) Diagnose(history *device.Report) {
 	}
 }
 
-// explainsMostEnds reports whether most of the connections that ended in events may be takeovers that c has counted. A client id stays
-// listed for the [Retention], so later connections may have ended for other reasons.
+// explainsMostEnds reports whether most of the ended connections in events may be takeovers that c has counted. The check is needed because
+// a client id stays in the report for the [Retention], and its later connections may have ended for other reasons.
 func (c *Client) explainsMostEnds(events []device.Event) bool {
-	var ends, counted int
+	var ends, possibleTakeovers int
 	for _, e := range events {
 		if e.Kind != device.Ended {
 			continue
 		}
 		ends++
 		if e.EndedBy == mqtt.Broker.String() && !e.Time.After(c.Time) {
-			counted++
+			possibleTakeovers++
 		}
 	}
-	return 2*counted > ends
+	return 2*possibleTakeovers > ends
 }
 
-// explainCause replaces the general explanation of c's pattern with a specific one, if most connections were lost in the same way, or were
-// ended by the broker with the same reason code. The connections are sorted by their start.
+// explainCause replaces the general explanation of c's [Pattern] with a specific one, if most connections were lost in the same way, or
+// were ended by the broker with the same reason code. connections must be sorted by their start.
 func (c *Client) explainCause(connections []Connection) {
 	if c.Pattern == SharedID {
 		return

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Pattern says how most of the latest connections of a client id have ended. The values are part of the API.
+// Pattern says why a client id keeps reconnecting, judged by how most of its latest connections have ended. The values are part of the API.
 type Pattern string
 
 const (
-	SharedID       Pattern = "shared_id"        // New connections displace the open ones, and their origins alternate.
+	SharedID       Pattern = "shared_id"        // New connections displace the open ones, and come from several devices in turn.
 	Takeover       Pattern = "takeover"         // New connections displace the open ones, but nothing shows that there are two devices.
 	ClosedByBroker Pattern = "closed_by_broker" // The broker ends the connections, although this edge has no newer one.
 	ClosedByClient Pattern = "closed_by_client" // The client ends the connections, or falls silent.
@@ -17,9 +17,9 @@ const (
 
 // patternOf classifies the connections of one client id, which are sorted by their start.
 func patternOf(connections []Connection) Pattern {
-	judged := connections[:len(connections)-1] // The successor of the last one has not ended yet.
+	withSuccessor := connections[:len(connections)-1] // The successor of the last one has not ended yet.
 	var byBroker, takeovers int
-	for i, c := range judged {
+	for i, c := range withSuccessor {
 		if !c.ByBroker {
 			continue
 		}
@@ -30,7 +30,7 @@ func patternOf(connections []Connection) Pattern {
 		}
 	}
 	switch {
-	case byBroker == 0 || 2*byBroker < len(judged):
+	case byBroker == 0 || 2*byBroker < len(withSuccessor):
 		return ClosedByClient
 	case 2*takeovers < byBroker:
 		return ClosedByBroker
@@ -49,8 +49,8 @@ func originsAlternate(all []Connection) bool {
 		alternates(all, func(o Origin) any { return Origin{Listener: o.Listener, Version: o.Version, KeepAlive: o.KeepAlive} })
 }
 
-// alternates reports whether a property returns to an earlier value at least twice. One device that gets a new address for every
-// connection does not do that, nor does one that uses another network for a while.
+// alternates reports whether a property returns to an earlier value at least twice, as in A B A B. One device that gets a new address for
+// every connection (A B C D) does not do that, nor does one that uses another network for a while (A B B A).
 func alternates(all []Connection, property func(Origin) any) bool {
 	var values []any
 	for _, c := range all {

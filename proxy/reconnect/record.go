@@ -73,7 +73,7 @@ func truncateID(id string) string { return id[:min(len(id), maxID)] }
 
 func (r *Record) lastEnd() time.Time { return r.Recent[len(r.Recent)-1].End }
 
-// isActive reports whether the client id still reconnects unusually often.
+// isActive reports whether the client id has reached the [Threshold] within the latest [Window].
 func (r *Record) isActive(now time.Time) bool { return now.Sub(r.Reported) < Window }
 
 // isListed reports whether the client id is part of a [Report].
@@ -82,7 +82,7 @@ func (r *Record) isListed(now time.Time) bool { return now.Sub(r.Reported) < Ret
 // isIdle reports whether the record is older than a Window and is not active, so that it may be replaced.
 func (r *Record) isIdle(now time.Time) bool { return !r.isActive(now) && now.Sub(r.First) >= Window }
 
-// isExpired reports whether the record has nothing that is still reported or counted.
+// isExpired reports whether the record is of no further use: it is not listed, and its latest connection is older than a Window.
 func (r *Record) isExpired(now time.Time) bool {
 	return !r.isListed(now) && now.Sub(r.lastEnd()) >= Window
 }

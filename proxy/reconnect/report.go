@@ -24,7 +24,7 @@ type Client struct {
 	ClientID    string    `json:"client_id"`                  // any bytes; the first 256 of a longer id
 	IDBytes     []byte    `json:"client_id_base64,omitempty"` // set if ClientID is not UTF-8, which a JSON string cannot carry
 	Upstream    string    `json:"upstream"`
-	Active      bool      `json:"active"`     // It was at the Threshold within the Window.
+	Active      bool      `json:"active"`     // It has reconnected unusually often within the latest [Window].
 	Count       uint64    `json:"count"`      // connections that have ended since First
 	First       time.Time `json:"first_time"` // when the first of them ended
 	Time        time.Time `json:"time"`       // when the latest one ended

@@ -48,7 +48,8 @@ func (t *Tracker) Ended(upstream, clientID string, c Connection) {
 		earlier = t.countID(upstream, clientID, c)
 	}
 	if earlier < maxCount { // An id in a reconnect loop is reported by itself, and must not affect its address.
-		t.addresses.add(&c, earlier == 0)
+		hasNewID := earlier == 0
+		t.addresses.add(&c, hasNewID)
 	}
 }
 
@@ -157,9 +158,9 @@ func (s *shard) find(key uint64) int {
 	return -1
 }
 
-// indexForNew returns the index for a new record, or -1 if all records are in use. These are not evicted, because if records evicted each
-// other, none would reach the Threshold. The exception: a client that the broker has disconnected (byBroker) may evict a record without
-// such an end, so that a fleet in a crash loop cannot hide a shared id.
+// indexForNew returns the index for a new record, or -1 if all records are in use. A record in use is normally not evicted, because if
+// records evicted each other, none would reach the Threshold. But if the broker has ended the new client's connection (byBroker), as in a
+// takeover, it may evict a record in which the broker has ended none. So many devices in a crash loop cannot hide a shared id.
 func (s *shard) indexForNew(now time.Time, byBroker bool) int {
 	idle := -1
 	for i, r := range s.records {
