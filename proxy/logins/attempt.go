@@ -6,7 +6,7 @@ import "cmp"
 type Attempt struct {
 	Client  Client
 	Place   Place
-	Failure *Failure // nil if the client is served.
+	Failure *Failure // nil if the login has succeeded
 }
 
 // Client identifies who connects, by hashes of its name and addresses.
@@ -19,7 +19,7 @@ type Client struct {
 
 func (c Client) identity() uint64 { return cmp.Or(c.Name, c.Address) }
 
-// Place is the upstream and the endpoint that an attempt has reached. A field is empty if the attempt has failed earlier.
+// Place is the upstream and the endpoint that an attempt has reached. A field is empty if the attempt has not got that far.
 type Place struct{ Upstream, Endpoint string }
 
 // Failure is why an attempt has failed.
@@ -29,7 +29,7 @@ type Failure struct {
 	Doubt        Doubt
 }
 
-// Doubt says why a failure may not be a device's failed login.
+// Doubt says why a [Failure] may be harmless, rather than a real device that cannot log in.
 type Doubt uint8
 
 const (

@@ -6,21 +6,21 @@ import (
 )
 
 const (
-	// period is how often History.Fleet is rotated. So the size of a fleet is remembered for between one and two periods.
+	// period is how often History.Fleet is rotated. So the peak number of connections is remembered for between one and two periods.
 	period = 15 * time.Minute
 	// deadConnectionTime is how long the old connection of a device that already fails may still be open.
 	deadConnectionTime = 5 * time.Minute
 
-	// History.Lead is clamped to these bounds, so that only the latest attempts count.
+	// History.Lead, the number of failed minus served attempts, is clamped to these bounds, so that only the latest attempts count.
 	minLead, maxLead = -5, 10
 	// minFailures is the History.Lead from which even a single failing device is reported, if the fleet is missing.
 	minFailures = 5
 
-	// A lockout needs as many failing devices as the fleet has, clamped to these bounds. In a large fleet, fewer than maxLockedOut may fail
-	// in a row by chance.
+	// A lockout is reported when as many devices fail in a row as the fleet has, but at least minLockedOut. For a large fleet, maxLockedOut
+	// devices are enough. Fewer could fail in a row by chance.
 	minLockedOut, maxLockedOut = 2, 5
-	// Failing clients are "many" from 1 % of the connected clients, clamped to these bounds. maxMany clients fit into a [Log]. minFleet is
-	// also the smallest number of lost connections that counts as a lost fleet.
+	// The level is Refusing if 1 % of the connected clients fail, but at least minFleet and at most maxMany, which still fit into a [Log].
+	// minFleet is also the smallest number of lost connections that counts as a lost fleet.
 	minFleet, maxMany = 10, 1000
 )
 
@@ -33,8 +33,9 @@ const (
 	LockedOut       // Most attempts fail, and the fleet is missing.
 )
 
-// History is what a [Judge] remembers about the logins at one subject: a listener, an upstream or an endpoint. The subject's fleet is the
-// devices that it normally serves, measured by its recent peak of connections. The History is passed to the next process in an upgrade.
+// History is what a [Judge] remembers about the logins at one subject: a listener, an upstream or an endpoint. From it, the Judge decides
+// whether the subject's fleet is locked out. The fleet is the devices that the subject normally serves, measured by its recent peak of
+// connections. The History is passed to the next process in an upgrade.
 type History struct {
 	Subject
 	Level     Level   `json:"level,omitempty"`
@@ -54,7 +55,7 @@ type History struct {
 	pausedSince time.Time // When the failures stopped justifying the level, without any client being served. Otherwise zero.
 }
 
-// Fleet is what a subject has served in a period.
+// Fleet counts the connections and successful logins of a subject in one period.
 type Fleet struct {
 	Peak   int `json:"peak,omitempty"` // The most connections at one time.
 	Logins int `json:"logins,omitempty"`
@@ -93,8 +94,8 @@ func (h *History) observe(connected int, t Tally, now time.Time) {
 	h.Lead = min(max(h.Lead+t.Failed-t.Served, minLead), maxLead)
 }
 
-// judge sets the level from the failing clients. The level falls at once if a client was served or blocked. If the attempts have merely
-// paused, [History.keepsLevelDuringPause] decides.
+// judge sets the level from the failing clients. A lower level applies at once if some client was served or blocked since the previous
+// call. If the attempts have merely paused, [History.keepsLevelDuringPause] decides.
 func (h *History) judge(all failures, t Tally, now time.Time) {
 	if h.recoveredByLiveMoves() {
 		h.Level = Fine
@@ -165,7 +166,7 @@ func (h *History) levelOf(failing failures) Level {
 }
 
 // locksOutFleet reports whether the fleet is missing because its logins fail, rather than because it is asleep or has gone to another
-// edge. That is assumed if enough devices have begun to fail since the latest success, or if half as many fail as the fleet had.
+// edge. Either of two signs is enough: several devices have begun to fail since the latest success, or half the fleet is failing.
 func (h *History) locksOutFleet(failing failures) bool {
 	if !h.isMissingFleet() {
 		return false
@@ -173,15 +174,15 @@ func (h *History) locksOutFleet(failing failures) bool {
 	// Clients that already failed while the fleet was served are not part of it.
 	sinceLastSuccess := failing.since(later(h.WholeAt, h.ServedAt))
 	allFail := sinceLastSuccess.devices() >= h.enoughForLockout()
-	ofFleet := failing.since(h.WholeAt.Add(-deadConnectionTime))
+	fleetMembers := failing.since(h.WholeAt.Add(-deadConnectionTime))
 	halfOfFleet := min(h.Peak()/2, maxMany)
-	halfOfFleetFails := h.lost() >= minFleet && ofFleet.devices() >= halfOfFleet
+	halfOfFleetFails := h.lost() >= minFleet && fleetMembers.devices() >= halfOfFleet
 	return allFail || halfOfFleetFails
 }
 
-// locksOutBriefClients detects the lockout of devices that connect only briefly. Few of them are connected at any time, so the number of
-// connections hardly drops. They count as locked out if both their recent logins, and the devices that have begun to fail since the latest
-// login, are at least as many as the connected clients, and at least minFleet.
+// locksOutBriefClients detects the lockout of devices that connect only briefly, such as sensors that send one reading. Few of them are
+// connected at any time, so the number of connections hardly drops. Instead, the devices that have begun to fail since the latest login
+// must be at least as many as the connected clients. So must the recent brief logins.
 func (h *History) locksOutBriefClients(failing failures) bool {
 	if h.isEndpoint() { // Such clients get in at another endpoint.
 		return false
@@ -193,7 +194,8 @@ func (h *History) locksOutBriefClients(failing failures) bool {
 
 // enoughForLockout returns how many devices must fail, without a success in between, to show that nobody gets in.
 func (h *History) enoughForLockout() int {
-	if h.isEndpoint() { // The balancer prefers an empty endpoint, so that endpoint gets every device with a wrong password.
+	// A few failures prove nothing at an endpoint. The balancer prefers an empty endpoint, and sends it every device with a wrong password.
+	if h.isEndpoint() {
 		return maxLockedOut
 	}
 	devices := h.Peak()

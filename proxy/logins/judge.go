@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// coverDelay is how long a listener or an upstream must have been failing before the subjects behind it are reset to [Fine]. Until then it
-// may be a false alarm, because failures are known sooner than successes.
+// coverDelay is how long a listener or an upstream must have been failing before the upstreams and endpoints behind it are reset to [Fine].
+// Until then it may be a false alarm, because failures are known sooner than successes.
 const coverDelay = 10 * time.Second
 
 // Subject is a listener, an upstream, or an endpoint with its upstream.
@@ -28,7 +28,7 @@ type Judge struct {
 }
 
 // Update takes the reports of the listeners, by name, and the number of connections of each subject that is in service. It forgets other
-// subjects. It returns the subjects that are not [Fine] and are themselves to blame.
+// subjects. It returns the subjects whose logins fail, except those whose failures are explained by an outer subject.
 func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now time.Time) (affected []History) {
 	tallies, through := talliesOf(reports)
 	failing := failuresOf(reports)
@@ -85,11 +85,12 @@ func (j *Judge) resetCovered(now time.Time) {
 	}
 }
 
-// isCovered reports whether an outer subject, through which clients reach h, has at least h's level and has not been Fine after since.
+// isCovered reports whether an outer subject, through which clients reach h, fails at least as badly as h, and has been failing since the
+// given time or longer.
 func (j *Judge) isCovered(h *History, since time.Time) bool {
 	covers := func(s Subject) bool {
-		wider := j.histories[s]
-		return wider != nil && wider.Level >= h.Level && !wider.FineAt.After(since)
+		outer := j.histories[s]
+		return outer != nil && outer.Level >= h.Level && !outer.FineAt.After(since)
 	}
 	listener := Subject{Listener: h.Through}
 	switch {
@@ -101,8 +102,8 @@ func (j *Judge) isCovered(h *History, since time.Time) bool {
 	return covers(listener)
 }
 
-// othersSucceed reports whether the other endpoints of the upstream serve most attempts, and have served one since this endpoint did.
-// Endpoints that are locked out themselves do not count.
+// othersSucceed reports whether the other endpoints of the upstream accept most attempts, and have accepted one more recently than this
+// endpoint. Endpoints that are locked out themselves do not count.
 func (j *Judge) othersSucceed(endpoint *History) bool {
 	lead := 0
 	servedSince := false

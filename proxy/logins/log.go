@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// settleTime is how long a connection must last until its client counts as served.
+	// settleTime is how long a connection must last until its login counts as successful (served). Until then it is unsettled.
 	settleTime = 2 * time.Second
 	// failureRetention is how long a client counts as failing after its latest attempt. It exceeds the longest backoff of common libraries.
 	failureRetention = 30 * time.Minute
@@ -55,7 +55,7 @@ type Failing struct {
 	Attempt                 // The latest one.
 	Since, Latest time.Time // The first and the latest failure.
 	Attempts      int
-	Elsewhere     bool // Another endpoint has served it since.
+	Elsewhere     bool // Another endpoint has served the client since its latest failure.
 	WasServed     bool // A client with its name has been served.
 	Neighbours    int  // About how many clients have been served from its address.
 }
@@ -96,7 +96,8 @@ func (l *Log) Begin(connection uint64, a Attempt, now time.Time) {
 	put(&l.unsettled, connection, login{a, now})
 }
 
-// Cancel is called instead of End for a connection whose failure Begin has already recorded.
+// Cancel forgets a connection without recording a result. It is called instead of End if Begin has already recorded a failure, or if the
+// connection could not be relayed.
 func (l *Log) Cancel(connection uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,8 +109,8 @@ func (l *Log) Cancel(connection uint64) {
 func (l *Log) End(connection uint64, c Client, failure *Failure, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	entry, open := l.unsettled[connection]
-	if !open {
+	entry, isUnsettled := l.unsettled[connection]
+	if !isUnsettled {
 		l.noteServed(c) // It may have logged in at the previous process.
 		return
 	}
@@ -179,8 +180,8 @@ func (l *Log) noteFailing(entry login) {
 	put(&l.failing, entry.Client.identity(), f)
 }
 
-// noteServed remembers the client's name, and sets its bit for its address and that of its load balancer. Clients without a name are
-// told apart by their port.
+// noteServed remembers the client's name. It also sets the client's bit in servedBits, both for its own address and for its load
+// balancer's. The bit depends on the name, or on the source port if there is no name.
 func (l *Log) noteServed(c Client) {
 	device := uint64(c.Port)
 	if c.Name != 0 {
@@ -194,7 +195,7 @@ func (l *Log) noteServed(c Client) {
 	}
 }
 
-// noteRecovery ends the failures of a client that is served, including those from before its name was known.
+// noteRecovery clears the failures of a client that has now been served. They may be stored under its name or under its address.
 func (l *Log) noteRecovery(entry login) {
 	for _, identity := range [...]uint64{entry.Client.Name, entry.Client.Address} {
 		f, found := l.failing[identity]

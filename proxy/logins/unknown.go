@@ -14,7 +14,7 @@ const (
 	persistentAttempts = 3
 	persistentFor      = 15 * time.Second
 	persistentWithin   = 3 * time.Minute // The latest attempt must be younger than this. Common libraries pause for up to two minutes.
-	// minPersistent is how many unknown clients must keep trying before failures with a [Doubt] count.
+	// minPersistent is how many unknown clients must keep trying before they count, if their failures have a [Doubt].
 	minPersistent = 5
 
 	// While the fleet is missing, minCrowd unknown clients that appear within crowdWindow are a crowd.
@@ -48,8 +48,9 @@ func (h *History) likelyDevices(all failures, now time.Time) (devices failures) 
 	return append(devices, h.likelyNewDevices(unknown, now)...)
 }
 
-// likelyNewDevices returns the unknown clients that keep trying or are part of a crowd. It first looks at each address separately, because
-// a device may make up a name for each attempt, and because a scanner that tries many names must not make the other scanners count.
+// likelyNewDevices returns the unknown clients that keep trying or are part of a crowd. It first judges all clients of one address
+// together, because a device may make up a name for each attempt. That also keeps one scanner with many names from turning all other
+// scanners into a crowd.
 func (h *History) likelyNewDevices(unknown failures, now time.Time) (devices failures) {
 	windowStart := now.Add(-crowdWindow)
 	var others failures
@@ -78,8 +79,8 @@ func (h *History) isCrowd(unknownClients int) bool {
 // isKnown reports whether the client's name or address has been served.
 func (f *Failing) isKnown() bool { return f.WasServed || f.Neighbours > 0 }
 
-// looksComplete reports whether a [MayBeComplete] failure counts as the normal end of a short exchange. It is a real failure only if at
-// least minFleet connections were lost, and the client has been served before.
+// looksComplete reports whether a connection that the endpoint closed right after its response ([MayBeComplete]) counts as a normal end.
+// It is a failure only if the client is known, and the number of lost connections shows that clients used to stay connected.
 func (f *Failing) looksComplete(lost int) bool {
 	usedToStay := lost >= minFleet && f.isKnown()
 	return f.Failure.Doubt == MayBeComplete && !usedToStay
