@@ -16,11 +16,11 @@ type End struct {
 	Silence    time.Duration // How long the client had sent nothing.
 	Address    netip.Addr
 	KeepAlive  uint16      // The keepalive in force, in seconds.
-	By         mqtt.Sender // Who has ended the connection. Nobody stands for mqedge.
+	By         mqtt.Sender // The side that has ended the connection. [mqtt.Nobody] means mqedge.
 	Disconnect mqtt.Disconnect
 	Moved      bool // The client has stayed connected, and is on another node now.
-	Receiving  bool // See [WasReceiving].
-	MQTT3      bool // The broker has spoken MQTT 3, in which it cannot send DISCONNECT. It is false for translated clients.
+	Receiving  bool // Data was flowing to the client; see [WasReceiving].
+	MQTT3      bool // The broker has spoken MQTT 3, in which it cannot send DISCONNECT. It is false if mqedge translated to MQTT 5.
 }
 
 // Labels are the strings of an [End]. Clients do not choose them, so there are few combinations, and the [History] interns them.

@@ -16,7 +16,7 @@ import (
 const (
 	buckets    = 2048
 	bucketSize = 32
-	maxPerID   = 10
+	maxPerID   = 10 // entries of one client id
 )
 
 // History remembers how the latest connections of each client id have ended. It is a hash table of limited size, whose buckets evict old
@@ -60,7 +60,7 @@ func (h *History) Add(clientID string, e End) {
 	b.entries = append(b.entries, packed)
 }
 
-// find returns the ends of a client id, the latest first. The list is complete for the time after since.
+// find returns the ends of a client id, the latest first. Entries may have been evicted, but none that is later than since.
 func (h *History) find(clientID string) (ends []End, since time.Time) {
 	key := xxhash.Sum64String(clientID)
 	b := &h.buckets[key%buckets]

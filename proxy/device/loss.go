@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	minRepeats   = 3                       // So many connections in a row must be lost in the same way.
-	minSilence   = 1500 * time.Millisecond // No idle timeout is shorter.
+	minRepeats   = 3                       // The number of connections in a row that must be lost in the same way.
+	minSilence   = 1500 * time.Millisecond // A shorter silence is no loss, because no idle timeout is that short.
 	minTolerance = 500 * time.Millisecond  // Two silences count as equal if they differ by at most this, or by a tenth.
 	maxFlowPause = 10 * time.Second        // After a longer pause, data is not flowing any more.
 )
@@ -24,8 +24,8 @@ type Loss struct {
 	Receiving       bool          `json:"receiving,omitempty"` // Data was flowing to the client, or waiting for it.
 }
 
-// WasReceiving reports whether data was flowing to the client, or waiting for it, when a connection ended. The response to the client's
-// last packet does not count, because an idle connection has that too.
+// WasReceiving reports whether data was flowing to the client, or waiting for it, when a connection ended. The endpoint must have sent
+// something well after the client's last packet. A mere response to that packet does not count, because an idle connection has that too.
 func WasReceiving(res relay.Result) bool {
 	return res.UpstreamSilence < min(res.ClientSilence/2, maxFlowPause)
 }
@@ -41,7 +41,7 @@ func (e *End) Loss() Loss {
 	case hasOtherCause:
 		return Loss{}
 	case e.Reason == reason.KeepAlive || brokerMissedPing:
-		return Loss{Silence: e.Silence, MissedKeepAlive: true} // Receiving says nothing here, since the broker's DISCONNECT is data too.
+		return Loss{Silence: e.Silence, MissedKeepAlive: true} // Receiving is left out, because the broker's DISCONNECT would set it.
 	case e.By == mqtt.Client && e.Silence >= minSilence:
 		return Loss{Silence: e.Silence, Receiving: e.Receiving}
 	}
@@ -49,7 +49,8 @@ func (e *End) Loss() Loss {
 }
 
 // RepeatedLoss reports whether a device keeps losing its connection in the same way, and returns a summary of those losses. losses has one
-// entry for each connection, the latest first. The similar losses must be the latest ones, at least minRepeats, and the majority.
+// entry for each connection, the latest first. The similar losses must be the latest ones, at least minRepeats, and the majority. The
+// summary is idle only if all of them were.
 func RepeatedLoss(losses []Loss) (repeated Loss, found bool) {
 	repeats := 0
 	for _, l := range losses {
@@ -71,7 +72,7 @@ func RepeatedLoss(losses []Loss) (repeated Loss, found bool) {
 func (l Loss) WasIdle() bool { return !l.MissedKeepAlive && !l.Receiving }
 
 // Explain lists the possible causes for a result of [RepeatedLoss]. A NAT is always among them, because it drops a connection silently.
-// That shows only later, when a ping does not arrive or a message is answered with a reset.
+// The loss shows only later, when a ping does not arrive or a message is answered with a reset.
 func (l Loss) Explain() string {
 	const remedyForNAT = "To rule that out, lower the listener's tcp.keepalive or the device's keepalive."
 	switch {
