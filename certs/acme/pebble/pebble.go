@@ -131,10 +131,10 @@ func (a *Authority) Run() {
 	process, ended := a.process, a.ended
 	go func() {
 		defer close(ended)
-		process.Wait() // The error only reports the kill by Stop.
+		process.Wait() // Stop kills Pebble, and any other failure shows in its output.
 	}()
 	testwait.For(a.t, func() string {
-		_, err := a.get("/roots/0")
+		_, err := a.getManagement("/roots/0")
 		if err == nil {
 			if _, err = a.fetch(a.Directory); err == nil {
 				return ""
@@ -159,7 +159,7 @@ func (a *Authority) Stop() {
 func (a *Authority) Roots() *x509.CertPool {
 	a.t.Helper()
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(must.Value(a.get("/roots/0"))(a.t))
+	roots.AppendCertsFromPEM(must.Value(a.getManagement("/roots/0"))(a.t))
 	return roots
 }
 
@@ -183,7 +183,7 @@ func (a *Authority) WantsRenewal(cert *x509.Certificate) {
 // Log returns what the CA has printed since its last start.
 func (a *Authority) Log() string { return a.output.String() }
 
-func (a *Authority) get(path string) ([]byte, error) { return a.fetch(a.management + path) }
+func (a *Authority) getManagement(path string) ([]byte, error) { return a.fetch(a.management + path) }
 
 func (a *Authority) fetch(url string) ([]byte, error) {
 	response, err := a.client.Get(url)
