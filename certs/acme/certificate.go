@@ -15,7 +15,7 @@ import (
 
 const (
 	maxCheckInterval = 10 * time.Second // Between two checks of the file, which another edge may have renewed.
-	busyInterval     = 2 * time.Second  // Between two attempts while the lock or the claim is taken.
+	busyInterval     = 2 * time.Second  // Between two attempts while another order is in progress.
 	orderTimeout     = 5 * time.Minute
 )
 
@@ -26,7 +26,7 @@ type Peers interface {
 	Claim(ctx context.Context, id string) (release func(), ok bool)
 	// Answer sends the other edges all pending challenges of the certificate.
 	Answer(id string, challenges []Challenge) error
-	// Series returns what any edge has last passed to ShareSeries.
+	// Series returns the recent orders of the certificate, as any edge has last shared them.
 	Series(id string) Series
 	// ShareSeries tells the other edges about the recent orders of the certificate.
 	ShareSeries(id string, s Series)
@@ -45,7 +45,7 @@ type Certificate struct {
 	watcher          *watch.Watcher
 	advice           advice
 	lastSeen         *bundle   // The current certificate at the previous step.
-	failures         int       // in a row
+	failures         int       // Consecutive failed attempts.
 	retryAt          time.Time // The end of the backoff after a failure.
 	caRetryAt        time.Time // The end of the CA's Retry-After.
 	ownSeries        Series    // The recent orders, as this process last saved them.
@@ -112,6 +112,7 @@ func (c *Certificate) step(ctx context.Context) time.Duration {
 	if wait := time.Until(c.schedule(ctx, current)); wait > 0 {
 		return min(wait, maxCheckInterval)
 	}
+	// The lock excludes the edges with the same state directory, and the claim excludes the edges in gossip.
 	unlock, ok, err := lock(c.options.StateDir)
 	if err != nil {
 		c.recordFailure(err, 0)
@@ -133,7 +134,8 @@ func (c *Certificate) step(ctx context.Context) time.Duration {
 	return 0
 }
 
-// schedule returns when to order a certificate, and puts that time into the status. current may be nil.
+// schedule returns when to order a certificate: once the renewal is due, and both the backoff and the pause between orders (see [Series])
+// have ended. It also updates the status. current may be nil.
 func (c *Certificate) schedule(ctx context.Context, current *bundle) time.Time {
 	var due time.Time
 	if current != nil {
@@ -192,11 +194,11 @@ func (c *Certificate) renew(ctx context.Context, previous *bundle) {
 	c.log.Info("certificate obtained", "names", c.options.Names, "expires", issued.leaf.NotAfter, "file", c.options.File())
 }
 
-// recordFailure logs a failed attempt, and schedules the retry. wait is the CA's Retry-After, or 0.
-func (c *Certificate) recordFailure(err error, wait time.Duration) {
+// recordFailure logs a failed attempt, and schedules the retry. retryAfter is the CA's Retry-After, or 0.
+func (c *Certificate) recordFailure(err error, retryAfter time.Duration) {
 	c.failures++
-	c.caRetryAt = time.Now().Add(wait)
-	wait = max(jittered(retryDelay(c.failures)), wait)
+	c.caRetryAt = time.Now().Add(retryAfter)
+	wait := max(jittered(retryDelay(c.failures)), retryAfter)
 	c.retryAt = time.Now().Add(wait)
 	wait = max(wait, time.Until(c.nextOrder(c.bundle())))
 	c.update(func(s *Status) {

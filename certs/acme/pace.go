@@ -35,16 +35,18 @@ func pauseAfter(orders int) time.Duration {
 	return retryDelay(orders - 1)
 }
 
-// next returns the earliest time of the next order. If operatorWaits, the pause grows by only a minute with each order. Otherwise it is cut
-// to two thirds of the time between the last order and expires, but not below the operator's pause. expires is zero without a certificate.
+// next returns the earliest time of the next order. expires is when the current certificate expires, or zero without a certificate.
+//
+// operatorWaits means that an operator has asked for the order, for example by a reload. The pause then grows by only a minute with each
+// order.
 func (s Series) next(expires time.Time, operatorWaits bool) time.Time {
 	pause := pauseAfter(s.Count)
-	shortest := min(pause, time.Duration(max(s.Count-2, 1))*time.Minute)
+	operatorPause := min(pause, time.Duration(max(s.Count-2, 1))*time.Minute)
 	switch {
 	case operatorWaits:
-		pause = shortest
-	case expires.After(s.Last):
-		pause = max(min(pause, expires.Sub(s.Last)/3*2), shortest)
+		pause = operatorPause
+	case expires.After(s.Last): // Leave time to renew the certificate before it expires.
+		pause = max(min(pause, expires.Sub(s.Last)/3*2), operatorPause)
 	}
 	return s.Last.Add(pause)
 }

@@ -10,14 +10,15 @@ import (
 // window is when a CA wants a certificate to be renewed (RFC 9773). The zero value means that it does not say.
 type window struct{ start, end time.Time }
 
-// minPercentLeft is the minimum of its lifetime that a certificate has left when it is renewed. Package certs warns when at most 25 % are
-// left, so a failed order can be repeated before anybody is alerted. The windows of Let's Encrypt end when about 32 % are left, or 49 % of
-// a six-day certificate, so this limit does not change them.
+// A certificate is renewed while at least minPercentLeft of its lifetime is left. Package certs warns when at most 25 % are left, so a
+// failed order can be repeated before anybody is alerted. The windows of Let's Encrypt end when about 32 % are left, or 49 % of a six-day
+// certificate, so this limit does not change them.
 const minPercentLeft = 30
 
 // renewal returns when to renew a certificate: within the CA's window, or else when a little more than a third of its life is left.
 //
-// A window is only a suggestion. Some CAs suggest the last days of the certificate, or even a time after its expiry, and then the window is ignored.
+// A window is only a suggestion. Some CAs suggest the last days of the certificate, or even a time after its expiry, and then the window is
+// ignored.
 func renewal(leaf *x509.Certificate, w window) time.Time {
 	life := leaf.NotAfter.Sub(leaf.NotBefore)
 	latest := leaf.NotAfter.Add(-life / 100 * minPercentLeft)

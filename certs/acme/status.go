@@ -4,7 +4,7 @@ import "time"
 
 // The states of a certificate.
 const (
-	Missing = "missing" // clients cannot connect, unless there is an interim certificate
+	Missing = "missing" // clients cannot connect, unless there is an [Options.Interim] certificate
 	Issued  = "issued"
 )
 
