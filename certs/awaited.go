@@ -13,22 +13,22 @@ const ChallengeProtocol = "acme-tls/1"
 
 // loadablePairs returns the key pairs to load now. A pair that ACME has yet to issue is replaced by its [KeyPair].Interim, or left out.
 func (s *Store) loadablePairs(pairs []KeyPair) (loadable []KeyPair) {
-	for _, p := range pairs {
-		if s.awaits(p) {
-			p = KeyPair{CertFile: p.Interim, KeyFile: p.Interim}
-			if _, err := p.Load(); err != nil {
+	for _, pair := range pairs {
+		if s.awaits(pair) {
+			pair = KeyPair{CertFile: pair.Interim, KeyFile: pair.Interim}
+			if _, err := pair.Load(); err != nil {
 				continue
 			}
 		}
-		loadable = append(loadable, p)
+		loadable = append(loadable, pair)
 	}
 	return loadable
 }
 
-// awaits reports whether the store still waits for a certificate's file to appear. It is false once the certificate has been in use, so
-// that deleting the file fails the reload, and the loaded certificate stays in use.
+// awaits reports whether the store still waits for ACME to write a certificate's file. Once the certificate has been in use, a missing
+// file is a load error instead, so that the loaded certificate stays in use.
 func (s *Store) awaits(p KeyPair) bool {
-	opened := s.reloader != nil
+	opened := s.reloader != nil // False during the first load.
 	isFromFile := func(c presentedChain) bool { return c.leaf.CertFile == p.CertFile }
 	if !p.Awaited || opened && slices.ContainsFunc(s.current.Load().chains, isFromFile) {
 		return false
@@ -42,12 +42,12 @@ func isChallenge(hello *tls.ClientHelloInfo) bool {
 }
 
 // challengeConfig returns the configuration that answers a tls-alpn-01 challenge. It requests no client certificate, since the CA has none.
-func challengeConfig(hello *tls.ClientHelloInfo, find func(string) *tls.Certificate) (*tls.Config, error) {
-	answer := find(hello.ServerName)
-	if answer == nil {
+func challengeConfig(hello *tls.ClientHelloInfo, certificateFor func(string) *tls.Certificate) (*tls.Config, error) {
+	cert := certificateFor(hello.ServerName)
+	if cert == nil {
 		return nil, ErrNoAnswer
 	}
 	return &tls.Config{
-		Certificates: []tls.Certificate{*answer}, NextProtos: []string{ChallengeProtocol}, MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true,
+		Certificates: []tls.Certificate{*cert}, NextProtos: []string{ChallengeProtocol}, MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true,
 	}, nil
 }

@@ -14,10 +14,10 @@ const (
 	crlCostFactor = 3 // The text, the DER in it, and the serial numbers while they are sorted.
 )
 
-// LoadCAs is [ReadCertificates] through a cache, for a file that is large or used in many places. files may be nil. The result is shared,
+// LoadCAs is [ReadCertificates] through a cache, for a file that is large or used in many places. cache may be nil. The result is shared,
 // and must not be modified.
-func LoadCAs(files *filecache.Cache, name string) ([]*x509.Certificate, error) {
-	cas, err := loadAuthorities(files, name)
+func LoadCAs(cache *filecache.Cache, name string) ([]*x509.Certificate, error) {
+	cas, err := loadAuthorities(cache, name)
 	if err != nil {
 		return nil, err
 	}
@@ -26,33 +26,34 @@ func LoadCAs(files *filecache.Cache, name string) ([]*x509.Certificate, error) {
 
 // LoadCRLs is [ReadCRLs] through a cache, with the CAs of caFile. The result is shared, and must not be modified. If caFile cannot be
 // loaded, LoadCRLs only checks that the CRLs can be parsed, and returns no lists.
-func LoadCRLs(files *filecache.Cache, name, caFile string) ([]CRLStatus, error) {
-	cas, err := loadAuthorities(files, caFile)
+func LoadCRLs(cache *filecache.Cache, name, caFile string) ([]CRLStatus, error) {
+	cas, err := loadAuthorities(cache, caFile)
 	if err != nil {
-		return loadFile(files, filecache.Key{File: name, Format: "CRLs without CAs"}, "", crlCostFactor, func(f file) ([]CRLStatus, error) {
+		return loadFile(cache, filecache.Key{File: name, Format: "CRLs without CAs"}, "", crlCostFactor, func(f file) ([]CRLStatus, error) {
 			_, err := f.crls()
 			return nil, err
 		})
 	}
-	r, err := loadRevocations(files, name, cas)
+	r, err := loadRevocations(cache, name, cas)
 	if err != nil {
 		return nil, err
 	}
 	return r.lists, nil
 }
 
-func loadAuthorities(files *filecache.Cache, name string) (*authorities, error) {
-	return loadFile(files, filecache.Key{File: name, Format: "CAs"}, "", caCostFactor, file.authorities)
+func loadAuthorities(cache *filecache.Cache, name string) (*authorities, error) {
+	return loadFile(cache, filecache.Key{File: name, Format: "CAs"}, "", caCostFactor, file.authorities)
 }
 
-func loadRevocations(files *filecache.Cache, name string, cas *authorities) (*revocations, error) {
+func loadRevocations(cache *filecache.Cache, name string, cas *authorities) (*revocations, error) {
 	key := filecache.Key{File: name, Format: "CRLs of " + cas.file}
-	return loadFile(files, key, string(cas.digest()), crlCostFactor, func(f file) (*revocations, error) { return f.revocations(cas.certs) })
+	return loadFile(cache, key, string(cas.digest()), crlCostFactor, func(f file) (*revocations, error) { return f.revocations(cas.certs) })
 }
 
-// loadFile parses a file, or returns the cached result if neither the file nor depends has changed. It first reserves memory for parsing.
-func loadFile[T any](files *filecache.Cache, key filecache.Key, depends string, costFactor int64, parse func(file) (T, error)) (T, error) {
-	return filecache.Load(files, key, filecache.Parser[T]{Open: openFile, Depends: depends, Parse: func(s *filecache.Source) (none T, err error) {
+// loadFile parses a file, or returns the cached result. dependency identifies any other input of parse, such as the CAs of a CRL, so that
+// the file is parsed again when that input changes. Memory for parsing is reserved first.
+func loadFile[T any](cache *filecache.Cache, key filecache.Key, dependency string, costFactor int64, parse func(file) (T, error)) (T, error) {
+	return filecache.Load(cache, key, filecache.Parser[T]{Open: openFile, Depends: dependency, Parse: func(s *filecache.Source) (none T, err error) {
 		if err := s.Reserve(costFactor * s.Size); err != nil {
 			return none, err
 		}

@@ -13,10 +13,10 @@ import (
 	"unique"
 )
 
-// Chains is what an open connection keeps of its client's verified chains, so that later CRLs and client CAs can be applied to it. Only the
-// client's own serial number takes memory for each connection. It is immutable.
+// Chains is a compact form of a client's verified certificate chains. An open connection keeps it, so that the connection can be checked
+// against later CRLs and client CAs. Only the client's serial number takes memory for each connection. It is immutable.
 type Chains struct {
-	serial string // a DER INTEGER
+	serial string // The client's serial number, as a DER INTEGER.
 	issuer unique.Handle[issuer]
 }
 
@@ -24,8 +24,8 @@ type Chains struct {
 type issuer struct {
 	// der is the name of the leaf's issuer, followed by one SEQUENCE per chain with the serial number and issuer name of each CA.
 	der string
-	// keys concatenates the [keyID] of each of these CAs, or has the leaf's if the leaf itself is in the CA file. It is empty if an older
-	// mqedge has handed the connection over.
+	// keys concatenates the [keyID] of each of these CAs. If the leaf itself is in the CA file, its keyID is used. keys is empty if an
+	// older mqedge has handed the connection over.
 	keys string
 }
 
@@ -44,7 +44,7 @@ func (i Issuer) DependsOn(ca Expiry) bool {
 // SavedChains are [Chains] in the handover state of an upgrade. The new process may be another version, so the encodings must not change.
 type SavedChains struct{ Serial, Issuer, Keys []byte }
 
-// Save returns nil if c is nil.
+// Save returns the chains for a handover, or nil if c is nil.
 func (c *Chains) Save() *SavedChains {
 	if c == nil {
 		return nil
@@ -53,7 +53,7 @@ func (c *Chains) Save() *SavedChains {
 	return &SavedChains{[]byte(c.serial), []byte(shared.der), []byte(shared.keys)}
 }
 
-// Restore returns nil if s is nil.
+// Restore reverses [Chains.Save]. It returns nil if s is nil.
 func (s *SavedChains) Restore() *Chains {
 	if s == nil {
 		return nil
@@ -97,9 +97,10 @@ func (s *Store) Admits(h Handshake) error {
 		return nil
 	}
 	keys := h.Chains.issuer.Value().keys
-	for rest := keys; rest != ""; {
+	for remaining := keys; remaining != ""; { // One CA that is still trusted is enough.
 		var key keyID
-		if rest = rest[copy(key[:], rest):]; m.clients.trusts(key) {
+		remaining = remaining[copy(key[:], remaining):]
+		if m.clients.trusts(key) {
 			return nil
 		}
 	}
@@ -214,8 +215,8 @@ func (i issuer) decode() [][]certificateID {
 		for parts := readElements(list.body); len(parts) >= 2; parts = parts[2:] {
 			chain = append(chain, certificateID{issuer: string(canonicalName(parts[1].full)), serial: decodeInteger(parts[0].full)})
 		}
-		for at := min(1, len(chain)-1); at < len(chain); at++ {
-			keys = keys[copy(chain[at].key[:], keys):]
+		for pos := min(1, len(chain)-1); pos < len(chain); pos++ { // As in encodeChains.
+			keys = keys[copy(chain[pos].key[:], keys):]
 		}
 		chains = append(chains, chain)
 	}

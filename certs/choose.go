@@ -66,7 +66,7 @@ func ecdsaFirst(a, b *tls.Certificate) int {
 	return rank(a) - rank(b)
 }
 
-// candidates returns the groups of certificates for a server name, the best first.
+// candidates returns the certificates for a server name in three groups, the best first: exact name, wildcard and fallback.
 func (c *chooser) candidates(serverName string) [3][]*tls.Certificate {
 	name := strings.ToLower(serverName)
 	_, parent, _ := strings.Cut(name, ".")

@@ -12,13 +12,13 @@ import (
 
 var errMalformed = errors.New("malformed")
 
-// revocations are the revoked certificates of all lists. They are immutable.
+// revocations are the revoked certificates of all lists (CRLs) in a listener's client CRL file. They are immutable.
 //
 // A list applies to the certificates of the CA that has signed it, and not to those of another CA with the same name (RFC 5280, section
 // 6.3.3). Several lists of one CA are merged.
 type revocations struct {
 	byIssuer map[string]map[keyID]*serials // by the canonical name and the key of the CA
-	// revokedCAs maps each CA of the client CA file that is revoked, or is below a revoked CA, to the revoked certificate.
+	// revokedCAs has the CAs of the client CA file that are revoked, or are below a revoked CA. The value is the revoked certificate.
 	revokedCAs map[certificateID]*x509.Certificate
 	lists      []CRLStatus
 }
@@ -40,8 +40,8 @@ func ReadCRLs(name string, cas []*x509.Certificate) ([]CRLStatus, error) {
 	return r.lists, nil
 }
 
-// UncoveredNamesake returns a CA that has signed no CRL, although another CA with the same name has signed a non-empty CRL, or nil. The
-// two may be one CA with a new key, whose operator wrongly expects the CRL to apply to both.
+// UncoveredNamesake looks for two CAs with the same name, of which one has signed a non-empty CRL and the other no CRL. It returns the
+// second CA, or nil. The two may be one CA with a new key, whose operator wrongly expects the CRL to apply to both.
 func UncoveredNamesake(lists []CRLStatus, cas []*x509.Certificate) *x509.Certificate {
 	for _, ca := range cas {
 		name, key := ca.Subject.String(), keyOf(ca)
@@ -65,7 +65,7 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 		if len(candidates) == 0 { // Compare the names as text, which also ignores the order of their attributes.
 			candidates = slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return ca.Subject.String() != list.Issuer.String() })
 		}
-		if err := r.add(list, candidates); err != nil {
+		if err := r.addList(list, candidates); err != nil {
 			return nil, fmt.Errorf("%s %s, issued by %s: %w", f.name, list.at, list.Issuer, err)
 		}
 	}
@@ -124,7 +124,7 @@ func (f file) addCRLs(lists []*crl, der []byte, at string) ([]*crl, error) {
 	return lists, nil
 }
 
-func (r *revocations) add(list *crl, cas []*x509.Certificate) error {
+func (r *revocations) addList(list *crl, cas []*x509.Certificate) error {
 	signer, err := list.signer(cas)
 	if err != nil {
 		return err
@@ -139,7 +139,7 @@ func (r *revocations) add(list *crl, cas []*x509.Certificate) error {
 	if r.byIssuer[issuer][key] == nil {
 		r.byIssuer[issuer][key] = &serials{byLength: map[int][]byte{}}
 	}
-	entries, err := list.each(r.byIssuer[issuer][key].add)
+	entries, err := list.forEachSerial(r.byIssuer[issuer][key].add)
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,8 @@ func (r *revocations) verify(chains [][]*x509.Certificate) error {
 	return err
 }
 
-// firstRevoked returns the position of the first revoked certificate in a chain, or -1. The position of the leaf is 0.
+// firstRevoked returns the position of the first revoked certificate in a chain, or -1. The leaf is at 0, and cas[at] is the issuer of the
+// certificate at position at.
 func (r *revocations) firstRevoked(leaf certificateID, cas []certificateID) int {
 	for at, id := 0, leaf; ; at, id = at+1, cas[at] {
 		switch last := at == len(cas); {
@@ -183,11 +184,11 @@ func (r *revocations) firstRevoked(leaf certificateID, cas []certificateID) int 
 	}
 }
 
-// listed reports whether the CA with that key has revoked the certificate. If the key is not known, every CA with the issuer's name counts.
-func (r *revocations) listed(id certificateID, issuer keyID) bool {
+// listed reports whether the CA with issuerKey has revoked the certificate. If the key is zero, every CA with the issuer's name counts.
+func (r *revocations) listed(id certificateID, issuerKey keyID) bool {
 	namesakes := r.byIssuer[id.issuer]
-	if issuer != (keyID{}) {
-		return namesakes[issuer] != nil && namesakes[issuer].has([]byte(id.serial))
+	if issuerKey != (keyID{}) {
+		return namesakes[issuerKey] != nil && namesakes[issuerKey].has([]byte(id.serial))
 	}
 	for _, revoked := range namesakes {
 		if revoked.has([]byte(id.serial)) {
@@ -239,14 +240,14 @@ func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 		body = slices.Concat(body[:len(body)-len(fields)], []byte{tagSequence, 0}, after)
 	}
 
-	slim, err := sequence(slices.Concat(version, body))
+	withoutEntries, err := sequence(slices.Concat(version, body))
 	if err != nil {
 		return nil, nil, err
 	}
-	if slim, err = sequence(append(slim, signature...)); err != nil {
+	if withoutEntries, err = sequence(append(withoutEntries, signature...)); err != nil {
 		return nil, nil, err
 	}
-	parsed, err := x509.ParseRevocationList(slim)
+	parsed, err := x509.ParseRevocationList(withoutEntries)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -289,8 +290,8 @@ func (l *crl) checkExtensions() error {
 	return nil
 }
 
-// each calls f with the serial number of each entry, in the form of serialBytes, and returns the number of entries.
-func (l *crl) each(f func(serial []byte)) (int, error) {
+// forEachSerial calls f with the serial number of each entry, in the form of [serialBytes], and returns the number of entries.
+func (l *crl) forEachSerial(f func(serial []byte)) (int, error) {
 	n := 0
 	for rest := l.entries; len(rest) > 0; n++ {
 		var entry element

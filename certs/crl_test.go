@@ -307,7 +307,7 @@ func FuzzACRLIsReadAsCryptoX509ReadsIt(f *testing.F) {
 			t.Fatal("fields got lost with the entries")
 		}
 		var read, all [][]byte
-		n, err := got.each(func(serial []byte) { read = append(read, bytes.Clone(serial)) })
+		n, err := got.forEachSerial(func(serial []byte) { read = append(read, bytes.Clone(serial)) })
 		if err != nil {
 			if errors.Is(err, errMalformed) {
 				t.Fatal("crypto/x509 reads entries that are refused here")

@@ -35,9 +35,11 @@ func FindUnlistedCurve(hello *tls.ClientHelloInfo, version uint16, chain [][]byt
 	return nil
 }
 
-// omitsCurve reports whether a client with P-256 has not listed the given larger curve. Up to TLS 1.2, the supported groups say which
-// curves a certificate may have (RFC 8422 section 5.1). In TLS 1.3, the signature algorithms say so (RFC 8446 section 4.2.3). The groups
-// are checked there too: in TLS 1.2 the same algorithm number means "ECDSA with SHA-384", so a library may list it without having P-384.
+// omitsCurve reports whether a client with P-256 has not listed the given larger curve.
+//
+// Up to TLS 1.2, the supported groups say which curves a certificate may have (RFC 8422 section 5.1). In TLS 1.3, the signature algorithms
+// say so (RFC 8446 section 4.2.3), but the groups are checked too. A library without P-384 may list ECDSAWithP384AndSHA384, because in
+// TLS 1.2 that number only means "ECDSA with SHA-384".
 func omitsCurve(hello *tls.ClientHelloInfo, version uint16, curve elliptic.Curve) bool {
 	var group tls.CurveID
 	var scheme tls.SignatureScheme

@@ -23,7 +23,8 @@ const (
 type Expiries []Expiry
 
 // ChainExpiries returns the expiries of a chain that mqedge presents, which begins with the leaf. Every peer needs the leaf and the
-// intermediate CA that issued it. The others are doubtful: a peer may trust its own copy of a root, or a CA below a cross-signature.
+// intermediate CA that issued it. The other CAs are doubtful, because a peer may have its own copy of the root, or need no cross-signature.
+// upstream means that the chain is presented to endpoints.
 func ChainExpiries(file string, chain []*x509.Certificate, upstream bool) Expiries {
 	leaf := chain[0]
 	all := Expiries{expiryOf(Certificate, file, leaf, upstream)}

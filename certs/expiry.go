@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// An expiry is [Soon] or [Urgent] when less than the period is left, and also less than 1/fraction of the lifetime. The fraction keeps
+// An expiry is [Soon] when less than 21 days and less than 1/4 of the lifetime are left, and likewise [Urgent]. The fraction keeps
 // short-lived certificates and daily CRLs that are renewed in time from causing a warning. ACME clients renew when a third is left.
 const (
 	soonPeriod, soonFraction     = 21 * 24 * time.Hour, 4
@@ -37,7 +37,7 @@ const (
 type Expiry struct {
 	What      What
 	File      string    // empty for a certificate in memory
-	Subject   string    // for a CRL, that of its issuer
+	Subject   string    // for a CRL, its issuer
 	NotBefore time.Time // for a CRL, its thisUpdate
 	NotAfter  time.Time // for a CRL, its nextUpdate
 	Upstream  bool      // it is used for connections to endpoints, and not for clients
@@ -51,8 +51,8 @@ type Expiry struct {
 // End returns when the validity ends. It is later than NotAfter for a client CA with [Options].ExpiryGrace.
 func (e Expiry) End() time.Time { return e.NotAfter.Add(e.grace) }
 
-// Check returns how urgent the expiry is, a sentence about it, and a remedy. Both texts are empty if it is [Fine]. They change only when the
-// validity begins or ends.
+// Check returns how urgent the expiry is, a sentence about it, and a remedy. Both texts are empty if it is [Fine]. They contain no
+// countdown, and so change only when the validity begins or ends.
 func (e Expiry) Check(now time.Time) (urgency Urgency, message, remedy string) {
 	left, life := e.End().Sub(now), e.End().Sub(e.NotBefore)
 	switch {
@@ -66,7 +66,7 @@ func (e Expiry) Check(now time.Time) (urgency Urgency, message, remedy string) {
 	case left < min(soonPeriod, life/soonFraction):
 		urgency = Soon
 	}
-	// An expired CRL stays in use and locks nobody out, so it is one step less urgent.
+	// An expired CRL stays in use and locks nobody out, so Urgent becomes Soon, and Soon becomes Fine.
 	if e.What == CRL {
 		urgency = map[Urgency]Urgency{Urgent: Soon}[urgency]
 	}
@@ -76,8 +76,11 @@ func (e Expiry) Check(now time.Time) (urgency Urgency, message, remedy string) {
 	return urgency, e.message(now), e.remedy()
 }
 
-// Essential reports whether connections are certain to depend on the expiring item. It is false for a client CA that may be unused.
+// Essential reports whether connections are assumed to depend on the expiring item. It is false only for a client CA that may be unused.
 func (e Expiry) Essential() bool { return e.What != CA || e.Upstream || e.required }
+
+// neededByAllPeers reports whether a certificate of a presented chain is the leaf or the intermediate CA that issued it.
+func (e Expiry) neededByAllPeers() bool { return e.obsoleteAt.IsZero() }
 
 func (e Expiry) isObsolete(now time.Time) bool {
 	return !e.obsoleteAt.IsZero() && now.After(e.obsoleteAt)
@@ -86,7 +89,7 @@ func (e Expiry) isObsolete(now time.Time) bool {
 // isNotYetValid reports whether a certificate that every peer needs is not valid yet. Trusted CAs do not count, because they are often
 // distributed in advance.
 func (e Expiry) isNotYetValid(now time.Time) bool {
-	return now.Before(e.NotBefore) && (e.What == Certificate || e.What == Intermediate) && e.obsoleteAt.IsZero()
+	return now.Before(e.NotBefore) && (e.What == Certificate || e.What == Intermediate) && e.neededByAllPeers()
 }
 
 func (e Expiry) message(now time.Time) string {
@@ -121,7 +124,7 @@ func (e Expiry) effect() string {
 		return "later revocations are unknown, although the list stays in use"
 	case e.What == CA:
 		return peers + " with its certificates are refused"
-	case e.obsoleteAt.IsZero():
+	case e.neededByAllPeers():
 		return peers + " reject the certificate"
 	}
 	return peers + " that depend on it reject the chain"
@@ -135,7 +138,7 @@ func (e Expiry) remedy() string {
 		return "fetch a current list from the CA"
 	case e.What == CA:
 		return "add the CA's renewed certificate to the file, or remove the CA if none of its certificates is in use"
-	case e.obsoleteAt.IsZero():
+	case e.neededByAllPeers():
 		return "replace it in the file with the CA's renewed certificate, or get a new chain from the CA"
 	}
 	return "replace it in the file with the CA's renewed certificate, or remove it if it is a root or a cross-signature that nobody needs"

@@ -68,7 +68,7 @@ func (h hierarchy) revokedAtOrAbove(ca *x509.Certificate, r *revocations) *x509.
 		cert := reached[i]
 		id, issuers := idOf(cert), h[cert]
 		revokedBy := func(issuer *x509.Certificate) bool { return r.listed(id, keyOf(issuer)) }
-		if revokedItself := r.listed(id, id.key); revokedItself || slices.ContainsFunc(issuers, revokedBy) {
+		if inOwnCRL := r.listed(id, id.key); inOwnCRL || slices.ContainsFunc(issuers, revokedBy) {
 			revoked = cert
 			continue
 		}

@@ -141,7 +141,8 @@ func (id Identity) addTo(entries [][]byte, cert *x509.Certificate) [][]byte {
 	return append(entries, append(id.entryPrefix(), value...))
 }
 
-// takeFrom returns what addTo has stored. ok is false if a value is needed and missing, as in the ticket of a listener with another identity.
+// takeFrom returns what addTo has stored. ok is false if a value is needed and missing, as in the ticket of a listener with another
+// identity.
 func (id Identity) takeFrom(entries [][]byte) (value []byte, ok bool) {
 	if !id.needsTicketEntry() {
 		return nil, true

@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// CheckIssuer returns an error with a remedy if a server's certificate names a URL for its issuer, and the chain lacks that issuer. Browsers
-// fetch it from there, so such a file seems to work, but devices do not. The URL is never fetched.
+// CheckIssuer returns an error with a remedy if a server's certificate names a URL for its issuer, and the chain lacks that issuer.
+// Browsers fetch it from there, so such a file seems to work, but devices do not. The URL is never fetched.
 //
-// A root need not be sent, but a certificate does not say whether its issuer is a root. So an issuer that is a root in known is accepted,
-// and the error says to ignore it for any other root. Only the leaf is checked, because the last CA usually names the URL of a root.
+// A root need not be sent, so there is no error if known has the issuer as a root. The leaf does not say whether any other issuer is a
+// root, so the error's text mentions that case. Only the leaf is checked, because the chain's last CA usually names the URL of a root.
 func CheckIssuer(file string, chain, known []*x509.Certificate) error {
 	if len(chain) == 0 || len(chain[0].IssuingCertificateURL) == 0 {
 		return nil

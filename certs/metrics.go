@@ -47,9 +47,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		}
 		out <- prometheus.MustNewConstMetric(reloadFailedDesc, prometheus.GaugeValue, failed, kind, s.Name)
 		for _, e := range s.Expiries {
-			at := series{string(e.What), cmp.Or(e.File, s.Name)}
-			if end, known := earliest[at]; !known || e.End().Before(end) {
-				earliest[at] = e.End()
+			key := series{string(e.What), cmp.Or(e.File, s.Name)}
+			if end, known := earliest[key]; !known || e.End().Before(end) {
+				earliest[key] = e.End()
 			}
 		}
 		for _, cert := range s.Certificates {
@@ -67,8 +67,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	for _, s := range upstreams {
 		collect("upstream", s)
 	}
-	for at, end := range earliest {
-		out <- prometheus.MustNewConstMetric(earliestDesc, prometheus.GaugeValue, end.Sub(now).Seconds(), at.kind, at.file)
+	for key, end := range earliest {
+		out <- prometheus.MustNewConstMetric(earliestDesc, prometheus.GaugeValue, end.Sub(now).Seconds(), key.kind, key.file)
 	}
 }
 

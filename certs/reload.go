@@ -41,7 +41,7 @@ func (r *reloader[M]) run(ctx context.Context, afterPoll func(now time.Time)) {
 	r.watcher.Run(ctx, watch.Options{Load: r.reload, Report: r.report, Tick: afterPoll, Settle: true, Interval: r.pollInterval})
 }
 
-// replace replaces the current result unless load returns an error.
+// replace calls load, and makes its result current unless it fails.
 func (r *reloader[M]) replace() error {
 	loaded, err := r.load(r.log)
 	if err != nil {

@@ -26,8 +26,8 @@ const (
 // secrets are the content of [Options].TicketKeysFile. Keys from the first secret encrypt session tickets, and keys from all decrypt them.
 //
 // The keys only depend on a secret and the number of 12-hour periods since the Unix epoch, so all processes that have the file derive the
-// same ones. A key encrypts for 12 hours and decrypts for 24 more. It also decrypts during the 12 hours before, because the clock of another
-// host may be ahead. With synchronised clocks a ticket is valid for 24 to 36 hours.
+// same ones. A key encrypts for 12 hours and decrypts for 24 more. It also decrypts during the 12 hours before, because the clock of
+// another host may be ahead. With synchronised clocks a ticket is valid for 24 to 36 hours.
 type secrets [][]byte
 
 // at implements [ticketKeys].

@@ -20,7 +20,8 @@ import (
 // dates. No signature is needed, because nobody else can create a ticket. An [Identity] from another field gets a second entry. On
 // resumption, placeholder certificates are built from the summaries for crypto/tls.
 //
-// The cipher suite also moves into the entry, so earlier versions of mqedge find none and do a full handshake. Their tickets still work.
+// The cipher suite also moves into the entry. So an earlier version of mqedge finds no suite in a compact ticket, and does a full
+// handshake. This version still accepts the tickets of earlier versions.
 type compactTickets struct {
 	config   *tls.Config                  // has the ticket keys
 	cas      map[[sha256.Size]byte][]byte // the DER of each client CA, by its hash
@@ -41,8 +42,8 @@ func newCompactTickets(config *tls.Config, cas *authorities, rule *clientRule, i
 
 // wrap implements tls.Config.WrapSession.
 func (s *compactTickets) wrap(cs tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
-	if small := s.shrink(cs, session); small != nil {
-		session = small
+	if compact := s.shrink(cs, session); compact != nil {
+		session = compact
 	}
 	return s.config.EncryptTicket(cs, session)
 }
@@ -73,11 +74,11 @@ func (s *compactTickets) shrink(cs tls.ConnectionState, session *tls.SessionStat
 	if err != nil {
 		return nil
 	}
-	small := replaceSuiteAndCerts(encoded, []byte{0, 0}, make([]byte, 2*3)) // No suite, and two empty lists with 3-byte lengths.
-	if small != nil {
-		small.Extra = s.identity.addTo(append(small.Extra, entry), cs.PeerCertificates[0])
+	compact := replaceSuiteAndCerts(encoded, []byte{0, 0}, make([]byte, 2*3)) // No suite, and two empty lists with 3-byte lengths.
+	if compact != nil {
+		compact.Extra = s.identity.addTo(append(compact.Extra, entry), cs.PeerCertificates[0])
 	}
-	return small
+	return compact
 }
 
 // restore returns the session with its certificates, or nil if it cannot be resumed.
@@ -142,14 +143,14 @@ func (s *compactTickets) decode(entry cryptobyte.String, identity []byte, now ti
 	}
 	var leaf []byte
 	var chains cryptobyte.Builder
-	var all [][]*x509.Certificate
+	var decoded [][]*x509.Certificate
 	for !entry.Empty() {
 		var list cryptobyte.String
 		if !entry.ReadUint16LengthPrefixed(&list) {
 			return nil, nil, false
 		}
 		if chain := s.decodeChain(list, identity, now); len(chain) > 0 {
-			leaf, all = chain[0].Raw, append(all, chain)
+			leaf, decoded = chain[0].Raw, append(decoded, chain)
 			chains.AddUint24LengthPrefixed(func(b *cryptobyte.Builder) {
 				for _, cert := range chain[1:] {
 					b.AddUint24LengthPrefixed(func(b *cryptobyte.Builder) { b.AddBytes(cert.Raw) })
@@ -157,7 +158,7 @@ func (s *compactTickets) decode(entry cryptobyte.String, identity []byte, now ti
 			})
 		}
 	}
-	if leaf == nil || s.mayBeRevoked(all) {
+	if leaf == nil || s.mayBeRevoked(decoded) {
 		return nil, nil, false
 	}
 	var b cryptobyte.Builder

@@ -20,7 +20,7 @@ type SharedSecret struct {
 // SharedSecrets are the secrets that this process currently shares with others. The zero value is ready to use.
 //
 // No keys for other periods can be derived from a secret. When all processes have deleted it, tickets of its period cannot be decrypted any
-// more.
+// more, except with a key that an upgrade has passed on; see [Tickets.Restore].
 type SharedSecrets struct {
 	current atomic.Pointer[[]SharedSecret]
 }

@@ -23,7 +23,7 @@ type Status struct {
 	// Expiries covers the chains, CAs and CRLs in use, except for obsolete ones; see [Expiries]. Most of them are [Fine].
 	Expiries []Expiry `json:"-"`
 
-	// Error says why the changed files cannot be loaded, or is empty. The previous files then stay in use.
+	// Error is set while the changed files cannot be loaded, and says why. The previous files stay in use.
 	Error      string    `json:"error"`
 	ErrorSince time.Time `json:"error_since,omitzero"`
 }

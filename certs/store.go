@@ -62,8 +62,8 @@ func Open(name string, o Options, tickets *Tickets, log *slog.Logger) (*Store, e
 // After a successful handshake, any client certificate has been verified, although ConnectionState.VerifiedChains may be empty.
 func (s *Store) ServerConfig() *tls.Config { return s.server }
 
-// Run reloads changed files and rotates ticket keys until ctx ends. Then it returns nil. It may be called once. Without Run, the store never
-// changes.
+// Run reloads changed files and rotates ticket keys until ctx ends. Then it returns nil. It may be called once. Without Run, the store
+// never changes.
 func (s *Store) Run(ctx context.Context) error {
 	s.run(ctx, s.refreshTicketKeys)
 	return nil
@@ -120,7 +120,7 @@ func (s *Store) AsksForCertificate() bool { return s.options.ClientAuth != None 
 // UpdateTicketKeys updates the ticket keys at once. Otherwise only Run updates them.
 func (s *Store) UpdateTicketKeys() { s.refreshTicketKeys(time.Now()) }
 
-// Replace is called when s replaces the store previous, which may be nil. It only warns if s lacks a CRL that previous has.
+// Replace is called on a reload, when s replaces previous, which may be nil. All it does is to warn if a CA has lost its CRL.
 func (s *Store) Replace(previous *Store) {
 	if previous == nil || s.options.ClientCRLFile == "" {
 		return
@@ -143,7 +143,7 @@ type material struct {
 	ticketRule              []byte      // The client_auth mode and the CAs. Ticket keys are derived with it; see bindKeys.
 	clients                 *clientRule // nil without client CAs
 	tickets                 ticketKeys
-	generation              uint64 // of the ticket keys in config
+	generation              uint64 // The generation of the ticket keys in config.
 	chains                  []presentedChain
 	chooser                 *chooser // nil without a certificate
 	caCount                 int
@@ -227,6 +227,7 @@ func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
 	return nil
 }
 
+// loadClientRule loads the client CAs and CRLs, and sets up the verification of client certificates and their session tickets.
 func (m *material) loadClientRule(o Options) error {
 	m.ticketRule = []byte{byte(o.ClientAuth)}
 	if o.ClientCAFile == "" {

@@ -11,7 +11,8 @@ import (
 )
 
 // formatName returns a distinguished name as nginx prints it, which is OpenSSL's variant of RFC 2253: the last attribute comes first, also
-// within a relative name, and the text is ASCII. pkix.Name.String differs in order, names and escapes. The result is "" for a malformed name.
+// within a relative name, and the text is ASCII. pkix.Name.String differs in order, names and escapes. The result is "" for a malformed
+// name.
 func formatName(der []byte) string {
 	name, _, _ := readElement(der)
 	var rdns []string

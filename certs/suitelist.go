@@ -13,7 +13,7 @@ import (
 // suiteListError is the error of a handshake on a listener that has tls.cipher_suites. It has the text of the error that it wraps.
 type suiteListError struct {
 	error
-	lacking *tls.CipherSuite // The client could connect if the list had this suite. It is nil if no suite would be enough.
+	missing *tls.CipherSuite // The client could connect if the list had this suite. It is nil if no suite would be enough.
 }
 
 func (e *suiteListError) Unwrap() error { return e.error }
@@ -26,7 +26,7 @@ func (s *Store) WithSuiteList(err error, hello *tls.ClientHelloInfo, version uin
 	}
 	text := tlserror.Of(err)
 	if _, noneInCommon := text.OfferedSuites(); noneInCommon {
-		return &suiteListError{err, s.lackingSuite(hello, version)}
+		return &suiteListError{err, s.missingSuite(hello, version)}
 	}
 	if text.Has(tlserror.NoSignatureAlgorithms) || text.Has(tlserror.NoCommonSignatureSchemes) {
 		return &suiteListError{error: err}
@@ -37,11 +37,11 @@ func (s *Store) WithSuiteList(err error, hello *tls.ClientHelloInfo, version uin
 // remedy returns the remedy for the error. usual is the remedy on a listener without the list.
 func (e *suiteListError) remedy(usual string) string {
 	switch {
-	case e.lacking != nil && e.lacking.Insecure:
+	case e.missing != nil && e.missing.Insecure:
 		return "the listener allows none of the cipher suites that this client can use: update the client, or add the insecure suite " +
-			e.lacking.Name + " to tls.cipher_suites"
-	case e.lacking != nil:
-		return "the listener allows none of the cipher suites that this client can use: add " + e.lacking.Name + " to tls.cipher_suites"
+			e.missing.Name + " to tls.cipher_suites"
+	case e.missing != nil:
+		return "the listener allows none of the cipher suites that this client can use: add " + e.missing.Name + " to tls.cipher_suites"
 	case strings.Contains(usual, "tls.legacy"):
 		return usual + ". This listener has tls.cipher_suites, which must list a suite of the client; " +
 			"tls.legacy adds suites only if you remove that list"
@@ -49,8 +49,8 @@ func (e *suiteListError) remedy(usual string) string {
 	return usual
 }
 
-// lackingSuite returns a suite that the client has offered and that would let it connect, or nil. It prefers secure suites.
-func (s *Store) lackingSuite(hello *tls.ClientHelloInfo, version uint16) *tls.CipherSuite {
+// missingSuite returns a suite that the client has offered and that would let it connect, or nil. It prefers secure suites.
+func (s *Store) missingSuite(hello *tls.ClientHelloInfo, version uint16) *tls.CipherSuite {
 	chooser := s.current.Load().chooser
 	if chooser == nil {
 		return nil
@@ -58,10 +58,10 @@ func (s *Store) lackingSuite(hello *tls.ClientHelloInfo, version uint16) *tls.Ci
 	groups := chooser.candidates(hello.ServerName)
 	candidates := slices.Concat(groups[:]...)
 	for _, suite := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
-		isLacking := slices.Contains(hello.CipherSuites, suite.ID) && !slices.Contains(s.options.CipherSuites, suite.ID)
+		isMissing := slices.Contains(hello.CipherSuites, suite.ID) && !slices.Contains(s.options.CipherSuites, suite.ID)
 		isAvailable := slices.Contains(suite.SupportedVersions, version) && (!fips140.Enabled() || isApprovedByFIPS(suite))
 		works := func(cert *tls.Certificate) bool { return s.couldUseSuite(hello, suite, cert) }
-		if isLacking && isAvailable && slices.ContainsFunc(candidates, works) {
+		if isMissing && isAvailable && slices.ContainsFunc(candidates, works) {
 			return suite
 		}
 	}

@@ -70,7 +70,8 @@ func (t *Tickets) Keys() TicketKeys {
 	return out
 }
 
-// Restore replaces the own keys with the first three valid keys of another process. Call it before the keys are used.
+// Restore replaces the own keys with the first three valid keys of another process. Call it before the keys are used. Any shared key among
+// the three becomes an own key, and so stays in use until it is rotated out, even if its secret is removed.
 func (t *Tickets) Restore(k TicketKeys) {
 	var keys [][32]byte
 	for _, key := range k.Keys {
@@ -89,7 +90,7 @@ func (t *Tickets) Restore(k TicketKeys) {
 	}
 }
 
-// at rotates the keys if that is due, and returns the keys for this time and their generation.
+// at rotates the own keys if that is due, and returns the keys for this time and their generation.
 func (t *Tickets) at(now time.Time) ([][32]byte, uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -53,8 +53,8 @@ func checkPSS(cert *x509.Certificate) error {
 	return nil
 }
 
-// checkIssuerKeys returns an error if a presented certificate names one of the CAs as its issuer and that CA has an RSA-PSS key. crypto/x509
-// skips such a CA and reports an unknown authority.
+// checkIssuerKeys returns an error if a presented certificate names one of the CAs as its issuer and that CA has an RSA-PSS key.
+// crypto/x509 skips such a CA and reports an unknown authority.
 func checkIssuerKeys(presented, cas []*x509.Certificate) error {
 	for _, ca := range cas {
 		issued := func(cert *x509.Certificate) bool {

@@ -32,7 +32,7 @@ type verifier struct {
 	cas           *x509.CertPool      // nil: the system's
 	normalizedCAs []*x509.Certificate // The certificates in cas, normalized.
 	usage         x509.ExtKeyUsage
-	sha1          bool          // accept SHA-1 signatures; ignored with the system's CAs
+	sha1          bool          // accept SHA-1 signatures; ignored with the system's CAs, which make none
 	grace         time.Duration // how long expired certificates are still accepted
 
 	secret     []byte         // Stand-in keys are derived from it.
@@ -95,8 +95,8 @@ func (v *verifier) chains(presented []*x509.Certificate, roots *x509.CertPool, n
 	return presented[0].Verify(options)
 }
 
-// normalize returns copies whose names are canonical, and whose subject alternative name may be critical even if it holds only kinds of names
-// that crypto/x509 ignores, such as the hardware name of IEEE 802.1AR. The bytes that signatures cover do not change.
+// normalize returns copies whose names are canonical, and whose subject alternative name may be critical even if it holds only kinds of
+// names that crypto/x509 ignores, such as the hardware name of IEEE 802.1AR. The bytes that signatures cover do not change.
 func normalize(certs []*x509.Certificate) []*x509.Certificate {
 	copies := make([]*x509.Certificate, len(certs))
 	for i, cert := range certs {
@@ -108,8 +108,8 @@ func normalize(certs []*x509.Certificate) []*x509.Certificate {
 	return copies
 }
 
-// relax returns a copy that is valid for the grace period longer. If SHA-1 is accepted, the copy has a stand-in key, and is signed with
-// the stand-in key of whichever of the issuers really signed cert. Without such an issuer, it has no signature.
+// relax returns a copy that expires later by the grace period. If SHA-1 is accepted, the copy gets a stand-in key. relax then looks among
+// issuers for the CA that really signed cert, and signs the copy with that CA's stand-in key. If there is none, the copy is unsigned.
 func (v *verifier) relax(cert *x509.Certificate, issuers []*x509.Certificate) *x509.Certificate {
 	c := *cert
 	c.NotAfter = c.NotAfter.Add(v.grace)
