@@ -8,7 +8,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/proxyheader"
 )
 
-// Client is an identified client: its address and TLS details, which may be passed on to an endpoint. Only a [Policy] makes one.
+// Client is an identified client: its address and TLS details, which may be passed on to an endpoint. It is either the connection's [Peer]
+// itself, or a client behind that peer if the peer is a trusted load balancer. Only a [Policy] makes one.
 type Client struct {
 	peer         Peer
 	viaForwarder bool            // The peer is a load balancer in [Policy].TrustForwarded.
@@ -27,7 +28,7 @@ func (c *Client) Named() netip.AddrPort { return c.chain.Client() }
 // CommonName returns the identity in the client's verified certificate, which is its common name by default, or "".
 func (c *Client) CommonName() string { return c.peer.header.TLS.CommonName }
 
-// ServerName returns the client's TLS server name (SNI), or "". It does not matter who terminates TLS.
+// ServerName returns the client's TLS server name (SNI), or "". It also works with TLS passthrough, and behind a load balancer.
 func (c *Client) ServerName() string { return cmp.Or(c.peer.header.TLS.ServerName, c.peer.serverName) }
 
 // Secure reports whether the peer uses TLS.

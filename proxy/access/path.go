@@ -60,8 +60,8 @@ func interpretationsOf(target string) (usual string, all []interpretation, err e
 		if kept := keepEscapedSlashes(p); kept != p {
 			all = append(all, interpretation{path: decode(kept)})
 		}
-		if short := removeDots(p); short != p {
-			all = append(all, interpretation{path: decode(short)}, interpretation{path: decode(mergeSlashes(short)), resolved: true})
+		if withoutDots := removeDots(p); withoutDots != p {
+			all = append(all, interpretation{path: decode(withoutDots)}, interpretation{path: decode(mergeSlashes(withoutDots)), resolved: true})
 		}
 	}
 	return removeDots(mergeSlashes(decode(raw))), all, nil

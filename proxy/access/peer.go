@@ -14,8 +14,8 @@ type Socket interface {
 
 // Peer is what a connection says about its client before any request. It may be copied.
 type Peer struct {
-	header     proxyheader.Header // The addresses and TLS details. Destination is unset until Detach.
-	socket     Socket             // nil after Detach or UseHeader
+	header     proxyheader.Header // The addresses and TLS details. Destination is unset while socket is set.
+	socket     Socket             // nil after Detach, or once a PROXY header has given the addresses
 	offloaded  bool               // header.TLS comes from a load balancer
 	serverName string             // the SNI, with TLS passthrough
 
@@ -57,8 +57,8 @@ func (p *Peer) UseTLS(t proxyheader.TLS, identityErr error) {
 // UseServerName adds the server name from the ClientHello, with TLS passthrough.
 func (p *Peer) UseServerName(name string) { p.serverName = name }
 
-// Detach copies the local address from the socket and drops the socket, so that the peer can outlive the setup of the connection. The
-// address is not looked up earlier, because that takes a system call.
+// Detach copies the local address from the socket and drops the socket, so that the peer can be kept after the connection is set up.
+// [NewPeer] does not look that address up, because it takes a system call.
 func (p *Peer) Detach() {
 	if p.socket != nil {
 		p.header.Destination, p.socket = unmap(p.socket.Local()), nil

@@ -46,7 +46,7 @@ type Policy[U any] struct {
 
 	Headers []forwarded.Rule // for all requests, unless their route has a [Rewrite]
 
-	Route  U          // for all clients, if Routes is nil
+	Route  U          // the upstream of all clients, if Routes is nil
 	Routes *Routes[U] // nil without routes
 }
 
@@ -68,7 +68,7 @@ type Request struct {
 type Decision[U any] struct {
 	Client     Client
 	Choice     *Choice[U] // the matching route; nil without routes, or if the client was refused before routing
-	Host, Path string     // normalised for the routes; "" if no route has a condition on them
+	Host, Path string     // as passed to the routes; "" if no route has a condition on them
 	Outgoing   Outgoing
 	upstream   *U
 	position   int // the index of the route that matches the usual [interpretation] of the path
@@ -134,7 +134,7 @@ func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, er
 }
 
 // Upholds reports whether cached decisions that admitted the peer's requests are still valid. It checks the address again, because list
-// files and blocks change without a reload. With routes, or for a load balancer's clients, more can change, so it always returns false.
+// files and blocks change without a reload. With routes, or for a load balancer's clients, that check is not enough, so it returns false.
 func (p *Policy[U]) Upholds(peer *Peer) bool {
 	if p.Routes != nil || p.Forwards(peer) {
 		return false
@@ -173,9 +173,9 @@ func (p *Policy[U]) Reachable(peer *Peer, protocol string, anyClient bool) []*U 
 	if anyClient {
 		c = clientBehind(peer)
 	}
-	known := c.routeClient(&Request{Protocol: protocol})
+	client := c.routeClient(&Request{Protocol: protocol})
 	var all []*U
-	for _, i := range p.Routes.Table.Candidates(&known, c.viaForwarder) {
+	for _, i := range p.Routes.Table.Candidates(&client, c.viaForwarder) {
 		var u *U
 		if choice := &p.Routes.Choices[p.Routes.index(i)]; choice.Upstream != "" {
 			u = choice.Route
@@ -186,7 +186,7 @@ func (p *Policy[U]) Reachable(peer *Peer, protocol string, anyClient bool) []*U 
 }
 
 // SendsHeader reports whether the peer of a socket must begin with a PROXY header.
-func (p *Policy[U]) SendsHeader(socket netip.Addr) bool { return contains(p.Trust, socket) }
+func (p *Policy[U]) SendsHeader(peer netip.Addr) bool { return contains(p.Trust, peer) }
 
 // Forwards reports whether the peer is a load balancer whose requests name their clients.
 func (p *Policy[U]) Forwards(peer *Peer) bool { return p.trusts(peer.Addr().Addr()) }

@@ -26,8 +26,8 @@ type Rewrite struct {
 type Outgoing struct {
 	Edits  forwarded.Edits
 	Target string // the new path and query; "" = unchanged
-	// AddSlash is where to redirect the client, or "". It is set if the path is a stripped prefix without the trailing slash, such as
-	// /emqx, because a browser would then resolve relative links outside the route.
+	// AddSlash is where to redirect the client, or "". For example, a route that strips /emqx redirects /emqx to /emqx/. Otherwise a
+	// browser would resolve relative links outside the route.
 	AddSlash string
 
 	stripped, added string // The removed and the added prefix: percent-encoded, without a trailing slash.
@@ -53,21 +53,22 @@ func (w *Rewrite) changePath(target string) (Outgoing, error) {
 		return Outgoing{}, nil
 	}
 	path, _, _ := strings.Cut(target, "?")
-	query, rest, found := target[len(path):], path, !strips
+	query := target[len(path):]
+	rest, matched := path, !strips // rest is the path after stripping.
 	exact := w.StripExact != nil && w.StripExact.Match(decode(path))
 	if exact {
-		rest, found = "", true
+		rest, matched = "", true
 	}
 	for _, prefix := range w.StripPrefixes {
 		if after, ok := cutSegments(path, prefix); ok && len(after) <= len(rest) {
-			rest, found = after, true
+			rest, matched = after, true
 		}
 	}
 	o := Outgoing{stripped: strings.TrimSuffix(path[:len(path)-len(rest)], "/"), added: strings.TrimSuffix(w.AddPath, "/")}
 	if rest != "" {
 		rest = "/" + strings.TrimLeft(rest, "/")
 	}
-	if !found || leavesRoot(rest) {
+	if !matched || leavesRoot(rest) {
 		return Outgoing{}, errCannotRewrite
 	}
 	endpointRootHasSlash := w.AddPath == "" || w.AddPath != o.added // AddPath is empty, or ends with a slash.
@@ -94,8 +95,8 @@ func cutSegments(path, prefix string) (rest string, ok bool) {
 	return path[end:], decode(path[:end]) == prefix
 }
 
-// leavesRoot reports whether some server would find dot segments or a leading //host in the path that remains after stripping. The routes
-// have checked the whole path, in which these mean something else than in the rewritten path.
+// leavesRoot reports whether some server would find dot segments or a leading //host in the path that remains after stripping. These could
+// lead to a path that the routes have not checked, because the routes saw the path with its prefix.
 func leavesRoot(path string) bool {
 	_, all, err := interpretationsOf(path)
 	return err != nil || slices.ContainsFunc(all, func(r interpretation) bool { return r.resolved || strings.HasPrefix(r.path, "//") })

@@ -84,14 +84,16 @@ func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
 }
 
 // findPath returns the route for a path. The endpoint gets the path unchanged, and mqedge cannot know which [interpretation] it will use.
-// So the route of the usual interpretation, at usualIndex, applies only if no other interpretation is refused or redirected, or conflicts.
+// So the route of the usual interpretation, at usualIndex, is only the default:
+//   - If another interpretation is refused or redirected, so is the request.
+//   - If another interpretation gets a different upstream or rewrite, the path may be refused as ambiguous.
 func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual string, others []interpretation) (_ *Choice[U], err error) {
 	chosen := &r.Choices[usualIndex]
 	if chosen.refuses() {
 		return chosen, nil
 	}
-	// Many servers ignore a trailing slash, so a refusal of the other spelling counts too. Only earlier routes count, because a list that
-	// permits some paths and then refuses the rest names only one spelling.
+	// Many servers treat /admin and /admin/ alike, so a refusal of the other spelling counts too. Only earlier routes count. Otherwise a
+	// final route that refuses everything else would refuse each path that is permitted in only one spelling.
 	refusedEarlier := func(path string) *Choice[U] {
 		if i := find(toggleSlash(path)); i < usualIndex && r.Choices[i].refuses() {
 			return &r.Choices[i]
@@ -110,7 +112,7 @@ func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual s
 			chosen, err = choice, nil
 		case chosen.Upstream != "":
 			differs := choice.Upstream != chosen.Upstream || choice.Rewrite != chosen.Rewrite
-			if differs && (other.resolved || i < usualIndex) { // A later route conflicts only if dot segments lead there.
+			if differs && (other.resolved || i < usualIndex) { // A later route counts only if removing dot segments leads there.
 				err = errPath
 			}
 		}

@@ -8,13 +8,13 @@ func (p *Policy[U]) LacksServerName(peer *Peer, r *Request) bool {
 	}
 	d, _ := p.Decide(peer, r) // A client that is refused before the routes has no Choice.
 	// Choice is not the route at d.position if an unusual interpretation of the path was refused. A server name might not help then.
-	reachedItsRoute := d.Choice == &p.Routes.Choices[d.position]
-	if !reachedItsRoute || d.Client.ServerName() != "" {
+	gotUsualRoute := d.Choice == &p.Routes.Choices[d.position]
+	if !gotUsualRoute || d.Client.ServerName() != "" {
 		return false
 	}
 	c := d.Client.routeClient(r)
 	c.Host, c.Path = d.Host, d.Path
-	for rule := range d.position { // The rules after the client's own are never tried.
+	for rule := range d.position { // Only a rule before the one that has matched could change the result.
 		if p.Routes.Choices[rule].Upstream != "" && p.Routes.Table.MeetsAllButServerName(rule, &c) {
 			return true
 		}

@@ -7,9 +7,9 @@ const mqttPath = "/mqtt"
 
 // servesPath reports whether a client may ask for its path. That is always so, except for MQTT over a WebSocket that mqedge terminates.
 //
-// EMQX refuses every path but /mqtt, and routes rely on that. With `{path: /mqtt, source: 10.0.0.0/8, …}`, `{path: /mqtt, refuse: true}` and
-// an upstream for all other clients, anybody could get in by asking for /x once EMQX no longer sees the path. So another path needs a route
-// that names it.
+// EMQX refuses every path but /mqtt, and routes rely on that. For example, they may refuse /mqtt outside 10.0.0.0/8, and pass all other
+// paths on. If mqedge terminates the WebSocket, EMQX no longer sees the path, so anybody could get in by asking for /x. Therefore any path
+// but /mqtt needs a route that names it.
 //
 // A result of true does not admit the client. The routes still decide in their order, and may refuse the client.
 func (p *Policy[U]) servesPath(c *Client, r *Request) bool {
@@ -27,16 +27,16 @@ func (p *Policy[U]) servesPath(c *Client, r *Request) bool {
 // hasRouteForPath reports whether a route with an upstream names the client's path. The client must match the route's other conditions
 // too, or a path that is meant for a few clients would admit everybody.
 //
-// A route such as `path: /` also covers /mqtt. If an earlier route refuses the client at /mqtt, the wider route is no way around that refusal.
+// A route such as `path: /` also covers /mqtt. It does not count if an earlier route refuses the client at /mqtt.
 func (r *Routes[U]) hasRouteForPath(client *Client, request *Request) bool {
-	asked := client.routeClient(request)
-	asked.Host, _ = hostOf(request.Host)                 // An ambiguous host is empty, and matches no condition.
-	asked.Path, _, _ = interpretationsOf(request.Target) // The same holds for an ambiguous path.
-	atMQTT := asked
+	atOwnPath := client.routeClient(request)
+	atOwnPath.Host, _ = hostOf(request.Host)                 // An ambiguous host is empty, and matches no condition.
+	atOwnPath.Path, _, _ = interpretationsOf(request.Target) // The same holds for an ambiguous path.
+	atMQTT := atOwnPath
 	atMQTT.Path = mqttPath
 	refusedAtMQTT := r.Choices[r.find(&atMQTT, false)].refuses()
 	for rule := range len(r.Choices) - 1 { // The last choice is for clients that match no rule.
-		namesPath := r.Choices[rule].Upstream != "" && r.Table.MeetsByPath(rule, &asked)
+		namesPath := r.Choices[rule].Upstream != "" && r.Table.MeetsByPath(rule, &atOwnPath)
 		bypassesRefusal := refusedAtMQTT && r.Table.MeetsByPath(rule, &atMQTT)
 		if namesPath && !bypassesRefusal {
 			return true
