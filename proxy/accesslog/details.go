@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Need is a set of groups of fields in [Details].
+// Need is a bit set that says which groups of fields in [Details] a log format prints.
 type Need byte
 
 // The groups. Each costs time or memory for every connection, so it is collected only for a format that prints it.

@@ -159,7 +159,7 @@ func (l *Log) Lost() uint64 {
 	return l.lost.Load()
 }
 
-// Problem returns why lines are lost, wait, or go to a rotated file, or nil.
+// Problem returns an error while lines are being lost or delayed, or still go to a rotated file.
 func (l *Log) Problem() error {
 	if l == nil {
 		return nil

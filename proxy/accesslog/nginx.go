@@ -70,18 +70,18 @@ func detailText(name string, needs Need, field func(*Details) string) variable {
 	return detail(name, needs, func(dst []byte, r *Record) []byte { return append(dst, field(r.Details)...) })
 }
 
-// upstreamTime returns a variable with one duration for each endpoint that was tried. served gives it for the first endpoint that served
-// the client, and failed for the others. 0 is printed as "-", which is what the endpoints after a live move get.
-func upstreamTime(name string, failed func(*Attempt) time.Duration, served func(*Record) time.Duration) variable {
+// upstreamTime returns a variable with one duration for each endpoint that was tried: servedTime for the first endpoint that served the
+// client, and otherTime for the others. 0 is printed as "-", as for the endpoints after a live move.
+func upstreamTime(name string, otherTime func(*Attempt) time.Duration, servedTime func(*Record) time.Duration) variable {
 	return detail(name, NeedUpstreamTimes, func(dst []byte, r *Record) []byte {
 		if r.Details.UpstreamAfter == 0 {
 			return dst
 		}
 		firstServed := slices.IndexFunc(r.Attempts, func(a Attempt) bool { return !a.Failed })
 		return appendAttempts(dst, r, func(dst []byte, a *Attempt) []byte {
-			d := failed(a)
+			d := otherTime(a)
 			if firstServed >= 0 && a == &r.Attempts[firstServed] {
-				d = served(r)
+				d = servedTime(r)
 			}
 			if d == 0 {
 				return append(dst, '-')

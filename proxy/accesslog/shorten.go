@@ -2,7 +2,7 @@ package accesslog
 
 import "github.com/mqedge/mqedge/internal/safetext"
 
-// minText is the size below which shortening a text gains nothing.
+// minText is the size in bytes below which shortening a text gains nothing.
 const minText = 16
 
 // appendWithin is [Format.Append] for a line of at most size bytes; 0 means no limit. It shortens the longest texts instead of the line,
@@ -30,6 +30,7 @@ func (r *Record) shortened(size int) *Record {
 	for _, text := range texts {
 		*text = safetext.Shorten(*text, size)
 	}
-	short.Attempts = r.Attempts[max(len(r.Attempts)-size/minText, 0):] // Keep the latest attempts, since the last one served the client.
+	maxAttempts := size / minText
+	short.Attempts = r.Attempts[max(len(r.Attempts)-maxAttempts, 0):] // Keep the latest attempts, since the last one served the client.
 	return &short
 }

@@ -52,7 +52,7 @@ func (w *writer) run(ctx context.Context) {
 	}
 }
 
-// serveFlush serves a call of [Log.Flush], if one waits. Its lines may have come after the previous write.
+// serveFlush serves a waiting call of [Log.Flush]. It writes again, because that caller's lines may have arrived after the previous write.
 func (w *writer) serveFlush() {
 	select {
 	case flushed := <-w.log.flushes:
@@ -153,8 +153,8 @@ func (w *writer) takeBatch() bool {
 	if l.nextOut != nil {
 		n, l.oldFileBytes = l.oldFileBytes, 0
 	}
-	later := append(w.batch[:0], l.waiting[n:]...)
-	w.batch, l.waiting = l.waiting[:n], later
+	forNextFile := append(w.batch[:0], l.waiting[n:]...)
+	w.batch, l.waiting = l.waiting[:n], forNextFile
 	w.unwritten = w.batch
 	return n > 0
 }
