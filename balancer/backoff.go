@@ -2,9 +2,10 @@ package balancer
 
 import "time"
 
-// backoffTime is how long retried clients avoid an endpoint that has failed, unless it works again earlier or there is no alternative.
-// When several endpoints die together, none is ejected yet and all have the fewest connections. Without backoff, least_conn would send a
-// client from one dead endpoint to the next.
+// When several endpoints die together, it takes a while to eject them. Meanwhile they have the fewest connections, so least_conn would send
+// a client's retries from one dead endpoint to the next. To prevent that, retries skip an endpoint that has just failed: it is in backoff.
+
+// backoffTime is how long a backoff lasts, unless the endpoint works again earlier. It is ignored if there is no other endpoint.
 const backoffTime = time.Second
 
 // refusedFlag is the lowest bit of endpointState.backoff, which otherwise holds the end of the backoff. It is set if the endpoint accepted

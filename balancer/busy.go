@@ -8,10 +8,10 @@ import (
 // An endpoint is busy if it works, but closes some new connections without a response, as EMQX does above its max_conn_rate. Such a close
 // does not count against its health.
 const (
-	// maxBusyTime is how long after an accepted login a close counts as busy. The limit is needed because a port forwarder in front of a
-	// dead node also closes connections.
+	// A port forwarder in front of a dead node also closes connections. So an endpoint counts as busy only if it has accepted a login within
+	// maxBusyTime.
 	maxBusyTime = 10 * time.Second
-	// probeGrace is how long a close counts as busy after a probe has restored the endpoint. The probe may have used up the endpoint's rate.
+	// It also counts as busy within probeGrace after a probe has restored it, because that probe may have reached its rate limit.
 	probeGrace = 2 * time.Second
 	// A busyPeriod ends after maxBusyGap without a close, or when fewer than minBusyPercent of its connections were closed.
 	maxBusyGap     = 20 * time.Second
@@ -24,8 +24,8 @@ type busyPeriod struct {
 	connects, failures uint64        // The endpoint's totals at the first close.
 }
 
-// noteBusy begins or extends a busyPeriod. Call it only for a close that no client can have caused: the endpoint has closed a probe, or a
-// client that another endpoint then accepted.
+// noteBusy begins or extends a busyPeriod. Call it only if no client can be to blame for the close: the connection belonged to a probe, or
+// another endpoint has then accepted the same client.
 func (e *endpointState) noteBusy() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -58,8 +58,8 @@ func (e *endpointState) isBusy(err error) bool {
 	return at != 0 && e.pool.now()-at <= min(e.pool.current.Load().FailTimeout, maxBusyTime)
 }
 
-// NoteLogin records that the endpoint at addr, if it is in the pool, has accepted the login of a check. That login may have used up the
-// endpoint's rate, so it counts like a client's.
+// NoteLogin records that the endpoint at addr, if it is in the pool, has accepted a login that mqedge made as a check. Such a login counts
+// towards the endpoint's rate limit, so it is treated like a client's login.
 func (p *Pool) NoteLogin(addr string) {
 	for _, m := range p.current.Load().members {
 		if m.Addr == addr {

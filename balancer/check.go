@@ -74,9 +74,9 @@ func (o CheckOptions) withDefaults() CheckOptions {
 	return o
 }
 
-// Check probes every endpoint each Interval until the context ends, and takes those that fail out of use. It follows Update; a new endpoint
-// is up until a probe says otherwise. When Check returns, all goroutines that it started have ended, and its results have no effect any
-// more. Only one Check may run at a time.
+// Check probes every endpoint each Interval until the context ends, and takes failing endpoints out of use. It also probes the endpoints
+// that [Pool.Update] adds later, which are up until a probe says otherwise. When Check returns, all its goroutines have ended, and its
+// results are discarded. Only one Check may run at a time.
 func (p *Pool) Check(ctx context.Context, o CheckOptions) {
 	c := &checker{CheckOptions: o.withDefaults(), slots: make(chan struct{}, maxProbes)}
 	p.checked.Store(true)
@@ -208,8 +208,8 @@ func isAlive(err error) bool {
 
 // recordCheck records the result of a probe of Check. began is when the probe started.
 //
-// The check may use another port than clients, so its success does not end an ejection. But if the endpoint was ejected as unreachable,
-// rise successes make [Pool.Verify] probe it at once.
+// The endpoint may also have been ejected because clients' connections failed. A successful check does not end that ejection, because it
+// may use a different port. But if the endpoint was ejected as unreachable, [Pool.Verify] probes it as soon as it has passed rise checks.
 func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall int) {
 	e.mu.Lock()
 	if !e.present.Load() {
@@ -247,7 +247,7 @@ func (e *endpointState) endCheck() {
 	changed := e.publishCheckStatus(before)
 	e.mu.Unlock()
 	if changed {
-		e.forgetOutages() // It has not recovered, so a failure of the next check is not a second outage.
+		e.forgetOutages() // The endpoint has not really recovered. If a later Check fails too, that is still the same outage.
 		e.notifyCheck("", "the endpoint is no longer checked")
 	}
 }

@@ -2,20 +2,20 @@ package balancer
 
 import "time"
 
-// minFailuresToReport is how many connects in a row must fail before an endpoint that has worked gets a ConnectError.
+// minFailuresToReport is how many connection attempts in a row must fail before [Contact] reports an error for an endpoint that has worked.
 const minFailuresToReport = 3
 
-// Contact says whether this edge can connect to an endpoint, independently of ejection. It is only for the status: no pick depends on it.
-// The zero value describes a working endpoint with an active check.
+// Contact tells operators whether mqedge can connect to an endpoint. It has no effect on health or on load balancing. The zero value
+// describes a working endpoint with an active health check.
 type Contact struct {
 	NeverReached bool // It has not accepted a connection or passed a probe yet.
 	Unchecked    bool // It has no active check, so nothing notices a change while it gets no clients.
 
-	// PassedAgo is the time since the latest probe of its active check began. It is 0 unless that probe has passed.
+	// PassedAgo is how long ago the latest probe of the active check began, if that probe succeeded. Otherwise it is 0.
 	PassedAgo time.Duration
 
-	// ConnectError says why the latest attempts to connect have failed. It is empty if the endpoint has worked since, or if it has worked
-	// before and fewer than three attempts have failed.
+	// ConnectError says why the latest attempts to connect have failed. A success clears it. For an endpoint that has worked before, it is
+	// set only after three failures in a row.
 	ConnectError string
 	FailingSince time.Time // The time of the first of these attempts.
 	ProbeError   string    // The error of the latest probe of [Pool.Revisit] since FailingSince.
@@ -26,7 +26,7 @@ type connectFailures struct {
 	count        int
 	firstAt      time.Duration
 	cause        string // why the latest attempt failed
-	latestWorked int64  // A copy of the endpoint's workedAt. A success changes the original, and so ends the series without a lock.
+	latestWorked int64  // The endpoint's workedAt when the series began. The series is over once they differ, so a success needs no lock.
 
 	probeError string        // as in [Contact]
 	probeAt    time.Duration // when Revisit may probe the endpoint again

@@ -16,7 +16,8 @@
 //
 // # How Pick chooses
 //
-// Pick goes through these steps, and stops at the first step that yields an endpoint:
+// Pick goes through these steps, and stops at the first step that yields an endpoint. Later sections explain slow start, backoff, silence
+// and ejection.
 //
 //  1. It applies the pool's policy to the available primary endpoints.
 //  2. It applies the policy to the available backup endpoints.
@@ -32,7 +33,7 @@
 // [Pool.Exclude] keeps endpoints out of all six steps, for example a node that is outside its EMQX cluster. The [Firmness] of the
 // exclusion says whether it still holds when no other endpoint is left.
 //
-// [Pool.WantLogin] lets chosen endpoints get every eighth client before step 1, so that the caller can see whether they accept a login.
+// With [Pool.WantLogin], the caller can find out whether certain endpoints accept logins. They get every eighth client, before step 1.
 //
 // # Hash
 //
@@ -50,8 +51,8 @@
 //
 //   - A connection that cannot be established always counts against the endpoint ([ConnectFailed]).
 //   - If endpoint A does not serve a client and endpoint B then accepts that client, the failure counts against A ([Lease.RefusedTo]), and
-//     Verify probes A. EMQX also refuses a client for what that client did on the node, so each client counts only once, and the failure is
-//     forgotten as soon as A serves another client.
+//     Verify probes A. A healthy node may also refuse one client because of that client's earlier behaviour. So each client counts only
+//     once, and the failure is forgotten as soon as A serves another client.
 //   - If no other endpoint accepted the client, or none was tried, the cause is unknown ([Unserved]). Verify then probes the endpoint, and
 //     ejects it if two probes in a row fail.
 //
@@ -76,8 +77,8 @@
 // A login that hangs ([Lease.LoginOverdue]) costs turns in the same way.
 //
 // Lost turns do not affect the endpoint's health, because the passwords may really be wrong. They are cleared when the endpoint accepts a
-// login, is drained, or returns from an outage. An ejection for failed logins during which no probe failed is not such an outage, because
-// nothing suggests that the node has restarted.
+// login, is drained, or returns from an outage. They are kept if the endpoint was ejected only for failed logins and has failed no probe,
+// because the node has then probably not restarted.
 //
 // # Probation
 //

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// Takes reports whether any endpoint can take a new client now, other than as a last resort. That endpoint is healthy, and neither drained,
-// excluded, impaired nor full.
+// Takes reports whether the pool has a good endpoint for a new client: one that is healthy, in service and not full.
 func (p *Pool) Takes() bool { return p.current.Load().takesClients() }
 
 func (s *snapshot) takesClients() bool {
@@ -18,14 +17,14 @@ func (s *snapshot) takesClients() bool {
 	return false
 }
 
-// Down returns the addresses of the endpoints that fail their active check, in the order of Update, so that the caller can close their
-// clients (on_down). It omits an endpoint that may have recovered:
+// Down returns the addresses of the endpoints that fail their active health check, in the order given to [Pool.Update]. The caller closes
+// their clients, as the setting on_down asks. So Down omits an endpoint that may have recovered, which is the case if either holds:
 //
 //   - Its latest probe succeeded.
 //   - Its latest probe began before any of the working endpoints came up. All endpoints may have recovered together, and this one may just
 //     not have been probed since.
 //
-// If no endpoint works, Down lists the failing ones although their clients have nowhere to go. Call [Pool.Takes] first to find that out.
+// If no endpoint works, Down lists the failing ones although their clients have nowhere to go. [Pool.Takes] detects that case.
 func (p *Pool) Down() []string {
 	s := p.current.Load()
 	var down []string
@@ -46,13 +45,12 @@ func (p *Pool) Down() []string {
 	return down
 }
 
-// takesClients reports whether the endpoint can get a new client now, other than as a last resort.
+// takesClients is [Pool.Takes] for one endpoint.
 func (m *member) takesClients() bool { return m.hasShare() && !m.state.full(m.state.active.Load()) }
 
 // hasShare reports whether the endpoint is meant to get its share of new clients, even if it is full at the moment.
 func (m *member) hasShare() bool { return m.serves() && m.exclusionReason == "" && m.Impaired == "" }
 
-// serves reports whether the endpoint is healthy, and neither drained nor terminating.
 func (m *member) serves() bool { return !m.draining && !m.Terminating && !m.state.unhealthy() }
 
 // outOnPurpose reports whether the endpoint is drained by a command, its pod is terminating, or it has told its active check that it wants
@@ -78,7 +76,7 @@ func (s *snapshot) earliestUpAt() time.Duration {
 	return since
 }
 
-// failedProbeSince reports whether the endpoint fails its check, and its latest probe failed and began no earlier than since.
+// failedProbeSince reports whether the latest probe failed, and began no earlier than since.
 func (e *endpointState) failedProbeSince(since time.Duration) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -21,8 +21,8 @@ type Endpoint struct {
 	// Terminating means that the endpoint still works but is about to end. It is picked only if no other endpoint can be, not even a backup.
 	Terminating bool `json:",omitempty"`
 
-	// Impaired is why the source doubts that the endpoint works, or "". An impaired endpoint keeps its connections. It is picked only if no
-	// primary or backup endpoint can be, and no client is moved to it.
+	// Impaired is why the source doubts that the endpoint works, or "". An impaired endpoint keeps its connections, but no client is moved
+	// to it. It gets new clients only if no primary or backup endpoint is available.
 	Impaired string `json:",omitempty"`
 }
 
@@ -35,7 +35,7 @@ const (
 	// LeastConn takes the endpoint with the fewest connections for its weight, and alternates between equals.
 	LeastConn Policy = "least_conn"
 	// RandomTwo draws two endpoints and takes the one with fewer connections for its weight. Its cost does not depend on the number of
-	// endpoints, and independent edges that use it do not all choose the same endpoint.
+	// endpoints, and independent edges (mqedge instances) do not all choose the same endpoint.
 	RandomTwo Policy = "random_two"
 	// Hash keeps the connections of one [PickInfo].Key together: every edge that knows the same endpoints, in any order, takes the same one,
 	// and after a failure the same next one. When an endpoint disappears, only its own keys move, and they return with it. Connections
@@ -51,23 +51,23 @@ type Options struct {
 	MaxFails    int           // failures within FailTimeout that eject an endpoint; 0 or less turns passive health off
 	FailTimeout time.Duration // the window of MaxFails, and the probe interval while ejected; 0 or less means 10 s, as in nginx
 
-	// MaxEjected limits ejections for refused connections or failed probes: afterwards, at most this percentage of the endpoints may be out
-	// of use. Both are also signs of overload, which fewer endpoints would make worse. The limit does not protect an endpoint that cannot
-	// be reached, or that fails its probes while another endpoint responds. 0 or less means 50.
+	// MaxEjected is the percentage of the endpoints that may be out of use after an ejection. Overloaded endpoints also refuse connections
+	// and fail probes, and ejecting them would make the overload worse. The limit does not protect an endpoint that cannot be reached, or
+	// that fails its probes while another endpoint responds. 0 or less means 50.
 	MaxEjected int
 
 	// BalanceFactor is how many times its fair share of the connections an endpoint may have before Hash skips it. Small shares vary more
 	// by chance, so there is also a minimum margin, which is 64 connections at 1.25. Values up to 1 mean 1.25.
 	BalanceFactor float64
 
-	// Strict makes Hash keep a key on its endpoint for as long as that works and has capacity. BalanceFactor and SlowStart then do not apply,
-	// nor is an endpoint avoided after a recent failure or an unanswered SYN. All of these depend on what one edge has seen at one moment.
+	// Strict makes Hash keep a key on its endpoint while that endpoint works and has capacity, so that all edges agree. It turns off the
+	// rules that depend on one edge's observations: BalanceFactor, SlowStart, and avoiding an endpoint after a failure or an unanswered SYN.
 	Strict bool
 
 	SlowStart SlowStart
 
-	// Trials means that a probe does not restore an endpoint that was ejected for refusing connections. It only allows the caller to test the
-	// endpoint with [Pool.TakeTrial].
+	// Trials changes how an endpoint returns after it was ejected for refusing connections. A successful probe then does not restore it, but
+	// only lets the caller test it with [Pool.TakeTrial].
 	Trials bool
 
 	// OnChange is called when health takes an endpoint out of use or restores it. It is called without locks, on the goroutine that reported

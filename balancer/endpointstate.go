@@ -8,6 +8,9 @@ import (
 // endpointState is the mutable state of an endpoint. It survives updates of the pool, and lives until its last lease is done. Pick reads
 // only its atomics.
 //
+// An endpoint can be down in two ways. Failed connections eject it, and [Pool.Verify] then probes it until it works. Or it fails the
+// periodic health check of [Pool.Check].
+//
 // Fields that end in At or Until, and backoff, are times on the clock of [Pool.now]. 0 means that there is no such time.
 type endpointState struct {
 	active          atomic.Int64  // connections, reserved ones included
@@ -15,14 +18,14 @@ type endpointState struct {
 	retryAt         atomic.Int64  // when Verify next probes the ejected endpoint; 0 means that it is not ejected
 	slowUntil       atomic.Int64  // the end of the slow start
 	slowStartBucket atomic.Int64  // the token bucket of the slow start; see [SlowStart.next]
-	backoff         atomic.Int64  // until when retried clients avoid the endpoint; see refusedFlag
+	backoff         atomic.Int64  // until when retries avoid the endpoint after a failure; the lowest bit is refusedFlag
 	checkStatus     atomic.Uint32 // copy of check.status for picks
 
 	silentUntil atomic.Int64 // until when picks avoid the endpoint, because it has not answered a SYN
 
 	lateInterval atomic.Int64 // the real time between two probes of Check while it cannot keep its interval; else 0
 
-	translation atomic.Int64 // the time of [Lease.SetTranslation], negated for Untranslated
+	translation atomic.Int64 // when the endpoint accepted a client that was translated to MQTT 5; negated for [Untranslated]
 
 	connects       atomic.Uint64
 	failures       atomic.Uint64
@@ -31,7 +34,7 @@ type endpointState struct {
 	present        atomic.Bool   // in the current set of endpoints
 	probeRequested atomic.Bool   // Verify is to probe the endpoint
 	verifying      atomic.Bool   // a probe of Verify is running
-	trialDue       atomic.Bool   // see Pool.TakeTrial
+	trialDue       atomic.Bool   // the caller may test the ejected endpoint; see [Pool.TakeTrial]
 	connectTime    atomic.Int64  // duration of the latest connect
 	medianResponse atomic.Int64  // the median of responseTimes; 0 while there are too few
 	answeredAt     atomic.Int64  // the latest response to a client

@@ -11,10 +11,10 @@ type Exclusion struct {
 	// Reason returns the text that Status shows, or "" if the endpoint is not excluded. It also applies to endpoints that appear later, before
 	// they get their first connection. It is called with a lock of the pool held.
 	Reason func(Endpoint) string
-	Holds  Firmness
+	Holds  Firmness // When the exclusion is ignored for lack of other endpoints.
 }
 
-// Firmness says when an excluded endpoint is still used as a last resort. It is not enough that the other endpoints are full, or have
+// Firmness says when an excluded endpoint is used as a last resort. It is never used just because the other endpoints are full, or have
 // refused one client.
 type Firmness uint8
 
@@ -68,8 +68,8 @@ func (p *Pool) applyExclusions(members []member) map[string]appliedExclusion {
 	return all
 }
 
-// effective returns the snapshot to pick from. That is s, unless only excluded endpoints are left. It then follows lastResort, where each
-// step drops the least firm exclusions.
+// effective returns the snapshot to pick from, which is normally s. If only excluded endpoints are left, it tries s.lastResort, which is
+// s without the least firm exclusions, and so on.
 func (s *snapshot) effective() *snapshot {
 	for s.lastResort != nil && !s.hasAlternative() {
 		s = s.lastResort

@@ -2,13 +2,15 @@ package balancer
 
 import "github.com/mqedge/mqedge/internal/beat"
 
-// failuresInARow is how many different endpoints must fail, with no success in between, for the whole pool to count as failing even if some
-// endpoints are untried. It equals the default number of tries of a client.
+// failuresInARow is how many different endpoints must fail in a row for the whole pool to count as failing. By default, mqedge tries this
+// many endpoints for one client.
 const failuresInARow = 3
 
-// Failing reports whether no endpoint is known to work, so that discovery should look for others. That is so if each endpoint is drained,
-// is out of use or failed its latest attempt, or if three endpoints have failed since any worked. Backups count only if there are no
-// primary endpoints.
+// Failing reports whether the pool seems to have no working endpoint. DNS discovery then looks for new ones. The pool is failing if
+//   - every endpoint is drained, is unhealthy, or failed its latest attempt, or
+//   - failuresInARow endpoints have failed since the latest success, even if others are untried.
+//
+// Backup endpoints count only if there are no primary endpoints.
 func (p *Pool) Failing() bool {
 	s := p.current.Load()
 	if len(s.tiers) == 0 {

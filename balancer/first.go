@@ -1,7 +1,7 @@
 package balancer
 
-// ranking is a picker that always prefers the candidates in the same order for a given key, as the policies [First] and [Hash] do.
-// [Lease.Misplaced] uses it to find out where a client belongs.
+// ranking is a picker that has a fixed order of preference among the endpoints for each client, as the policies [First] and [Hash] do.
+// [Lease.Misplaced] uses it to find out whether a connected client would get another endpoint now.
 type ranking interface {
 	// first returns the first available candidate, or nil, and reserves nothing. If bounded is true, Hash skips overloaded candidates.
 	first(q *query, bounded bool) *endpointState

@@ -12,8 +12,8 @@ import (
 // Key identifies what [Hash] keeps together: a client id, a user name, an address. 0 means none.
 type Key uint64
 
-// KeyOf returns the same key in every process and version. It is 0 only for the empty string. It is not secret: clients that choose their
-// own ids can all choose the same endpoint, and BalanceFactor limits the effect.
+// KeyOf returns the same key in every process and version. It is 0 only for the empty string. The hash is not secret, so clients could
+// choose ids that all lead to one endpoint. BalanceFactor limits the harm.
 func KeyOf(s string) Key {
 	if s == "" {
 		return 0
@@ -21,7 +21,7 @@ func KeyOf(s string) Key {
 	return max(Key(xxhash.Sum64String(s)), 1)
 }
 
-// KeyOfBytes returns the key of the same bytes as a string.
+// KeyOfBytes returns the same as KeyOf(string(b)).
 func KeyOfBytes(b []byte) Key {
 	if len(b) == 0 {
 		return 0
@@ -45,14 +45,14 @@ func KeyOfAddr(a netip.Addr) Key {
 	return KeyOfBytes(ip[:])
 }
 
-// rendezvous is the picker of [Hash]. It is highest random weight hashing (Thaler and Ravishankar 1998) in its logarithmic form for weights
-// (Schindelhauer and Schomaker 2005): the key and each candidate are hashed to a number u in (0,1), and the lowest -ln(u)/weight wins. So
-// each candidate wins the share of the keys that its weight gives it, and the order of the candidates is the same on every edge.
+// rendezvous is the picker of [Hash]. It uses weighted rendezvous hashing (Thaler and Ravishankar 1998, Schindelhauer and Schomaker 2005).
+// The key and each candidate endpoint are hashed to a number u in (0,1), and the lowest -ln(u)/weight wins. Each candidate wins keys in
+// proportion to its weight. A key ranks the candidates in the same order in every process.
 type rendezvous struct {
 	endpoints []*endpointState // sorted by weight and address
 	seeds     []uint64         // The seeds of the endpoints are in a separate slice, because a pick mostly reads only them.
 	groups    []group
-	keyless   *randomTwo
+	keyless   *randomTwo // picks for connections without a key
 }
 
 // group is the candidates of one weight, endpoints[start:end]. Among them the highest hash wins, so only one of them needs a logarithm.
@@ -136,11 +136,11 @@ func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 	return best
 }
 
-// deviations is how many standard deviations an endpoint may be above its fair share, whatever BalanceFactor is. Hashing alone puts an
-// endpoint 4 deviations above its share only once in 30,000 times.
+// deviations keeps mere chance from making an endpoint count as overloaded. An endpoint may always exceed its fair share of n connections
+// by this many standard deviations (√n each). Chance exceeds 4 deviations only once in 30,000 times.
 //
-// For a share of n connections, one deviation is √n. So BalanceFactor's margin of (factor-1)·n is enough once n ≥ (4/(factor-1))². Smaller
-// shares get the margin of that n: with a factor of 1.25, shares of up to 256 connections get a margin of 64.
+// BalanceFactor allows a margin of (factor-1)·n, which is less than 4√n for a small n. The two are equal at a margin of 4²/(factor-1), so
+// that is the minimum margin. With a factor of 1.25, it is 64 connections.
 const deviations = 4
 
 // overloaded reports whether that many connections are more than BalanceFactor allows a candidate of this weight. *share caches the result

@@ -27,8 +27,8 @@ type failure struct {
 	decisive bool          // this failure alone ejects the endpoint
 }
 
-// threshold is how many failures eject an endpoint. A refusal may be the client's fault, for example if it reconnects faster than EMQX
-// cleans up. So a single client never ejects an endpoint, not even with a MaxFails of 1.
+// threshold is how many failures eject an endpoint. A refusal may be the client's fault, for example if the client reconnects faster than
+// EMQX cleans up. So refusals must come from at least two clients, even if MaxFails is 1.
 func (p *passiveHealth) threshold(maxFails int) int {
 	latestIsRefusal := len(p.recentFailures) > 0 && p.recentFailures[len(p.recentFailures)-1].client != 0
 	if latestIsRefusal {
@@ -41,8 +41,8 @@ func (p *passiveHealth) threshold(maxFails int) int {
 // connection and did not serve it, or failed its probes.
 func (p *passiveHealth) wasUnreachable() bool { return p.lastOutcome == ConnectFailed }
 
-// ejectedForRefusals reports whether an ejection is for clients that the endpoint did not serve. An ejection by probes or by a trial
-// leaves no recent failures.
+// ejectedForRefusals reports whether the endpoint was ejected because it refused real clients. If failed probes or a failed test
+// ([Pool.TakeTrial]) ejected it, recentFailures is empty.
 func (p *passiveHealth) ejectedForRefusals() bool {
 	return p.lastOutcome == Refused && len(p.recentFailures) > 0
 }
@@ -87,7 +87,7 @@ func (e *endpointState) countAndEject(f failure, o Outcome, err error) (reason s
 	defer e.pool.ejecting.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	s := e.pool.current.Load() // Read under the lock, or outdated options could eject an endpoint that publish has just restored.
+	s := e.pool.current.Load() // Load under the lock: stale options could eject an endpoint that an update has just restored.
 	if !s.countsFailuresOf(e) {
 		return "", false
 	}
@@ -105,7 +105,7 @@ func (e *endpointState) countAndEject(f failure, o Outcome, err error) (reason s
 		return "", false
 	}
 	if f.decisive {
-		e.recentFailures = nil // the reason would show a count below the threshold
+		e.recentFailures = nil // Otherwise the reason text would show a misleading count, below the threshold.
 	}
 	e.eject(now, s.FailTimeout)
 	return e.reason(s, now), true
@@ -161,7 +161,8 @@ func (e *endpointState) endEjection(ejection uint32, p proof) bool {
 	if refusedClients && p == acceptedConnection {
 		return false
 	}
-	// Keep the penalty for failed logins (see [refusals]) if no probe has failed since the ejection: the node has probably not restarted.
+	// An endpoint that has refused logins gets fewer clients for a while; see [refusals]. That penalty ends if the node may have restarted.
+	// If no probe has failed since the ejection, it probably has not.
 	onlyLoginsFailed := e.ejectedForRefusals() && e.probeError == ""
 	if !onlyLoginsFailed {
 		e.forgetFailedLogins()
@@ -202,7 +203,7 @@ func (e *endpointState) reinstate() bool {
 	return wasEjected
 }
 
-// resetHealth resets the health of an endpoint that leaves the pool: it may be different when the endpoint returns.
+// resetHealth forgets the health of an endpoint that leaves the pool, because it would be out of date if the endpoint returned.
 func (e *endpointState) resetHealth() {
 	e.mu.Lock()
 	defer e.mu.Unlock()

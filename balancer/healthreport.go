@@ -2,7 +2,8 @@ package balancer
 
 import "time"
 
-// HealthReport is what this edge tells other edges about an endpoint, from its recent observations. At most one of Good and Bad is true.
+// HealthReport is what this edge (mqedge instance) tells other edges about an endpoint, so that they notice a failure sooner. At most one
+// of Good and Bad is true.
 type HealthReport struct {
 	Addr string
 	Good bool // it worked, and is in use
@@ -44,9 +45,9 @@ func (e *endpointState) recordProbe(err error) {
 	}
 }
 
-// Corroborate records the result of the caller's probe of an endpoint that other edges report as down, and returns whether that took the
-// endpoint out of use. Because of those reports, a single failed probe is enough. It counts as a failed check while [Pool.Check] runs, and
-// otherwise as an ejection. The endpoint is restored as after any other failure.
+// Corroborate handles an endpoint that other edges report as down. The caller probes the endpoint, and passes the result as err. Because
+// other edges agree, a single failed probe takes the endpoint out of use, and Corroborate then returns true. The failure counts as a failed
+// check while [Pool.Check] runs, and otherwise as an ejection. The endpoint is restored as after any other failure.
 //
 // The endpoint stays in use if it is the only one, if more than MaxEjected percent would be out of use, or if both passive health and Check
 // are off.

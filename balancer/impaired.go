@@ -2,11 +2,13 @@ package balancer
 
 import "slices"
 
-// pickImpaired picks one of the endpoints that discovery reports as doubtful ([Endpoint].Impaired), after no other endpoint was available.
-// It follows the policy, because all endpoints may be impaired at once, and hashed clients must then stay on their endpoints.
+// An endpoint is impaired if discovery doubts that it works, for example because its container is paused; see [Endpoint].Impaired.
+
+// pickImpaired picks an impaired endpoint, as a last resort. It still uses the pool's balancing policy: all endpoints may be impaired at
+// once, and a hash policy must then keep each client on its usual endpoint.
 //
-// It returns nil if there is a working endpoint that the caller has only ruled out through [PickInfo].Unfit. For example, a gRPC call
-// should wait for a busy server instead of going to a paused container.
+// It returns nil if the caller has excluded a working endpoint through [PickInfo].Unfit. For example, a gRPC call should wait for a busy
+// server instead of going to a paused container.
 func (s *snapshot) pickImpaired(q query) *endpointState {
 	impaired := s.tiers[s.unimpairedTiers:]
 	if len(impaired) == 0 {
@@ -23,7 +25,7 @@ func (s *snapshot) pickImpaired(q query) *endpointState {
 // avoidsImpaired reports whether a member is impaired and gets no new clients, because another endpoint can take them.
 func (s *snapshot) avoidsImpaired(m member) bool { return m.Impaired != "" && s.takesClients() }
 
-// startRecoveredSlowly begins a slow start for each endpoint that is impaired in s, but not in next, the members of the next snapshot.
+// startRecoveredSlowly begins a slow start for each endpoint that is no longer impaired. next has the members of the snapshot after s.
 func (s *snapshot) startRecoveredSlowly(next []member) {
 	wasImpaired := make(map[*endpointState]bool)
 	for _, m := range s.members {

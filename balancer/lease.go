@@ -2,11 +2,13 @@ package balancer
 
 import "time"
 
-// Lease is the right to one connection to one endpoint. It is a small value that may be copied, but Done must be called on one copy only.
-// The zero Lease belongs to no endpoint, and its methods do nothing.
+// Lease is the right to one connection to one endpoint. Its holder reports how the connection fares. From these reports the pool decides
+// when to eject the endpoint (take it out of service), and when to restore it.
+//
+// A Lease may be copied, but Done must be called on one copy only. The zero Lease belongs to no endpoint, and its methods do nothing.
 type Lease struct {
 	endpoint  *endpointState
-	ejection  uint32 // 0 unless the endpoint was picked while ejected; then the number of that ejection, which a success ends
+	ejection  uint32 // if the endpoint was picked while ejected, the sequence number of that ejection; otherwise 0
 	done      bool
 	backedOff bool // the endpoint was in backoff after a recent failure when it was picked
 	otherPort bool // see UseOtherPort
@@ -107,8 +109,9 @@ func (l *Lease) Established(took time.Duration) {
 	l.succeed(acceptedConnection)
 }
 
-// Answered reports that the endpoint serves the connection, for MQTT by its CONNACK, and how long the answer took. It restores an endpoint
-// whatever it was ejected for, so callers that report Refused must also report this. Done must still be called.
+// Answered reports that the endpoint serves the connection, and how long its response (for MQTT, the CONNACK) took. Unlike Established, it
+// also restores an endpoint that was ejected for refusals. So a caller that reports [Refused] on failure must call Answered on success.
+// Done must still be called.
 func (l *Lease) Answered(took time.Duration) {
 	e := l.endpoint
 	if e == nil {
@@ -176,7 +179,7 @@ func (l *Lease) DoneError(o Outcome, err error) {
 	l.end(o, 0, err)
 }
 
-// RefusedTo is Done with [Refused] for a refusal that the client may still have caused. All refusals of one client count as one failure,
+// RefusedTo is like Done([Refused]), for a refusal that might be this client's fault. All refusals to the same client count as one failure,
 // and they are forgotten when the endpoint serves any client. So the endpoint is ejected only if it refuses several clients in a row, or
 // fails the probes that RefusedTo requests.
 func (l *Lease) RefusedTo(client Key, err error) {

@@ -2,8 +2,8 @@ package balancer
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// NewCollector returns a collector for the counters of the pools that exist at each scrape. Their names must differ. Endpoints that have
-// left a pool have no series.
+// NewCollector returns a collector for the connection counters of endpoints. It calls pools at each scrape. The pools must have distinct
+// names. Endpoints that have left a pool have no series.
 func NewCollector(pools func() []*Pool) prometheus.Collector {
 	desc := func(name, help string) *prometheus.Desc {
 		return prometheus.NewDesc("mqedge_upstream_"+name, help, []string{"upstream", "endpoint"}, nil)

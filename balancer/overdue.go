@@ -5,27 +5,29 @@ import (
 	"time"
 )
 
-// A login is overdue while the endpoint has kept a client waiting for its CONNACK for several seconds.
+// This file handles endpoints that accept connections, but are slow to answer CONNECT. A login is overdue once its client has waited
+// several seconds for the CONNACK. The pool then sends the endpoint fewer clients, and its status reports that logins hang.
+
 const (
 	// overdueTime is how long an endpoint counts as slow after an overdue login.
 	overdueTime = 30 * time.Second
-	// An endpoint stops counting as slow when it responds to a login within timelyResponse. A client that waits at another endpoint would
-	// then gain by starting again at this one.
+	// An endpoint stops counting as slow when it responds to a login within timelyResponse. That is fast enough to be worth a retry for a
+	// client that is stuck at another endpoint.
 	timelyResponse = 15 * time.Second
-	// hangShownFor is how long the status reports hanging logins after the latest one. It is long, as a slow endpoint gets few clients.
+	// hangShownFor is how long the status keeps reporting after the latest overdue login. It is long, as a slow endpoint gets few clients.
 	hangShownFor = 5 * time.Minute
 )
 
-// overdueLogins are the overdue logins since an endpoint's last timely response or outage. Only the status uses them. They are kept apart
-// from responseTimes, because a slow endpoint gets too few clients to move the median.
+// overdueLogins records, for the status, the overdue logins since an endpoint's last timely response or outage. The median response time
+// would not show them, because a slow endpoint gets too few clients to move it.
 type overdueLogins struct {
 	clients []Key         // Up to minSamples different clients, because a single client may hang for its own reasons.
-	waited  time.Duration // The wait in the latest report.
+	waited  time.Duration // From the latest call of LoginOverdue.
 }
 
 // LoginOverdue is called every few seconds while the client waits for a response to CONNECT. Each call penalises the endpoint like a
-// refused login (see [refusals]). Otherwise an endpoint whose clients give up would stay empty, and so attract more clients. key is the
-// [PickInfo].Key of the pick, and client identifies the client.
+// refused login, so that some later picks skip it; see [refusals]. Without that, an endpoint whose clients give up would have the fewest
+// connections, and attract even more clients. key is the [PickInfo].Key of the pick, and client identifies the client.
 func (l *Lease) LoginOverdue(key, client Key, waited time.Duration) {
 	if l.endpoint == nil {
 		return
@@ -54,15 +56,14 @@ func (e *endpointState) hangTime(now time.Duration) time.Duration {
 	return e.overdue.waited
 }
 
-// isOnlySlow reports whether the endpoint has overdue logins, but is not clearly worse than the others: it has not failed again and again
-// while they accepted clients. In a reconnect storm all endpoints are only slow. [tier.pickInstead] then keeps the policy's choice, which
-// spreads the clients more evenly than a random choice.
+// isOnlySlow reports whether the endpoint has overdue logins, but has not failed repeatedly while other endpoints accepted clients. In a
+// reconnect storm, that is true of all endpoints. [tier.pickInstead] then follows the balancing policy, to keep the clients evenly spread.
 func (e *endpointState) isOnlySlow(now time.Duration) bool {
 	return isRecent(&e.loginOverdueAt, now, overdueTime) && e.refusals.doublings.Load() <= maxDoublings
 }
 
-// HasPromptAlternative reports whether the search has an untried endpoint without recent overdue logins, such as an idle one. l is its
-// latest lease. Backups count only if no primary endpoint is left, since the search would not reach them otherwise.
+// HasPromptAlternative reports whether the search has an untried endpoint without recent overdue logins, such as an idle one. l is the
+// search's latest lease. Backups count only if no primary endpoint is left, since the search would not reach them otherwise.
 func (s *Search) HasPromptAlternative(l *Lease) bool {
 	if l.endpoint == nil {
 		return false

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// picker is a policy over a fixed set of candidates. pick reserves a connection on the endpoint that it returns, and returns nil only if no
-// candidate is available. The query is passed by value, since a pointer would be an allocation behind an interface.
+// picker chooses an endpoint from a fixed set of candidates, by one load-balancing [Policy]. pick reserves a connection on the endpoint
+// that it returns, and returns nil only if no candidate is available. The query is passed by value, because a pointer would escape to the
+// heap.
 type picker interface {
 	pick(query) *endpointState
 }
@@ -19,7 +20,7 @@ type candidate struct {
 	seed     uint64 // for Hash
 }
 
-// newPicker returns a picker for candidates. turns is the position in the rotation, which the pool keeps when it replaces its pickers.
+// newPicker returns a picker for candidates. turns is the round-robin counter, which the pool keeps when it replaces its pickers.
 type newPicker func(candidates []candidate, turns *atomic.Uint64) picker
 
 // constructor returns the function that makes the policy's picker, or nil for an unknown policy. It is the only list of policies.
@@ -98,7 +99,8 @@ func (q *query) take(e *endpointState) bool {
 	return q.confirm(e)
 }
 
-// confirm charges a reserved connection to the endpoint's slow start, if it has one. If the rate is used up, it undoes the reservation.
+// confirm applies slow start, the rate limit for an endpoint that has just come up, to a reserved connection. If the limit is reached, it
+// undoes the reservation and returns false.
 func (q *query) confirm(e *endpointState) bool {
 	if q.takeToken(e) {
 		return true

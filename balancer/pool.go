@@ -15,13 +15,13 @@ import (
 // Pool holds the endpoints of one upstream with their state, and picks one for each connection. Its methods may be called concurrently.
 type Pool struct {
 	name    string
-	started time.Time // the zero of the pool's clock; see [Pool.now]
-	current atomic.Pointer[snapshot]
+	started time.Time                // the zero of the pool's clock; see [Pool.now]
+	current atomic.Pointer[snapshot] // the endpoints and options; replaced on each change
 
-	// turns is the round-robin position of each tier: primary, backup and impaired endpoints. It is not in the pickers, so that frequent
-	// updates do not restart the rotation.
+	// turns is the round-robin position of each tier: primary, backup and impaired endpoints. It is kept outside the snapshot, so that
+	// frequent updates do not restart the rotation.
 	turns [3]atomic.Uint64
-	// wantedTurns counts the new clients since [Pool.WantLogin] last changed the wanted endpoints.
+	// wantedTurns counts new clients, so that every eighth can be sent to the endpoints that were passed to [Pool.WantLogin].
 	wantedTurns atomic.Uint64
 
 	probationsUntil atomic.Int64 // when the last probation ends (see [outages]); 0 if there is none
@@ -30,7 +30,7 @@ type Pool struct {
 	worked         atomic.Bool   // see HasWorked
 	checked        atomic.Bool   // Check is running
 	updated        chan struct{} // signals Check that endpoints appeared or disappeared
-	ejecting       sync.Mutex    // makes MaxEjected hold for endpoints that fail at the same time; taken before endpointState.mu
+	ejecting       sync.Mutex    // serializes ejections, so that they respect MaxEjected; taken before endpointState.mu
 
 	probeRequests chan struct{} // signals Verify that an endpoint needs a probe
 	revisits      chan struct{} // wakes Revisit
@@ -52,10 +52,11 @@ type Pool struct {
 type PickInfo struct {
 	Key   Key          // for Hash; 0 means none
 	Avoid []EndpointID // endpoints already tried for this connection, never picked again; read only during Pick
-	// Unfit are endpoints that cannot take this connection for reasons that only the caller knows. They are never picked, but picking
-	// another one is not a retry.
+	// Unfit are endpoints that the caller has ruled out for this connection. They are never picked. Unlike Avoid, Unfit does not make the
+	// pick count as a retry.
 	Unfit []EndpointID
-	// Harmless means that a refused login would cost the client nothing, as in a live move. The pick then ignores earlier refusals.
+	// Harmless means that a refused login would not hurt the client, as when a connected client is moved to another node. Pick then does
+	// not avoid endpoints that have recently refused logins.
 	Harmless bool
 	// NoRetry means that the client gets no other endpoint if this one accepts the connection and then closes it.
 	NoRetry bool
@@ -103,7 +104,7 @@ func (p *Pool) Pick(info PickInfo) (Lease, error) {
 
 // Take reserves a connection to an endpoint that the caller chose, regardless of its health and slow start. It is for callers that pool
 // connections themselves and report their outcomes. The caller must call [Lease.Done] once. The error is ErrNoEndpoint if the endpoint has
-// left the pool, is drained manually, or has its MaxConnections.
+// left the pool, is drained manually, or has reached its MaxConnections.
 func (p *Pool) Take(id EndpointID) (Lease, error) {
 	m := p.current.Load().member(id)
 	if m == nil || m.draining {
@@ -128,7 +129,7 @@ func (p *Pool) Drained(id EndpointID) bool {
 	return m != nil && m.draining
 }
 
-// Full reports whether an endpoint is in use, and has its MaxConnections.
+// Full reports whether an endpoint is in use, and has reached its MaxConnections.
 func (p *Pool) Full(id EndpointID) bool {
 	m := p.current.Load().member(id)
 	return m != nil && m.serves() && m.state.full(m.state.active.Load())
@@ -150,8 +151,8 @@ func (p *Pool) AdoptConnection(addr, name, node string) Lease {
 	return Lease{endpoint: e}
 }
 
-// Members returns the endpoints in the order of Update. The slice must not be changed. While the same slice is returned, no endpoint has
-// appeared or disappeared.
+// Members returns the endpoints in the order in which they were passed to Update. The slice must not be changed. If two calls return the
+// same slice, no endpoint has appeared or disappeared in between.
 func (p *Pool) Members() []Member {
 	return p.current.Load().public
 }
@@ -160,8 +161,8 @@ func (p *Pool) Members() []Member {
 // the first one counts. An endpoint that disappears leaves Status and the metrics at once, but its leases stay valid. The pool remembers it
 // while it is drained manually or has connections (see [Pool.Absent]), so that MaxConnections still holds if it returns.
 //
-// A new endpoint gets a slow start, except within SlowStart.For after the pool got its first endpoints. Otherwise the endpoints that
-// discovery finds first would be overloaded.
+// A new endpoint gets a slow start, which limits its rate of new connections. That does not apply within SlowStart.For after the pool
+// got its first endpoints. Otherwise the endpoints that discovery happens to find first would be overloaded.
 func (p *Pool) Update(endpoints []Endpoint) {
 	p.mu.Lock()
 	members, present := p.buildMembers(endpoints)
@@ -204,8 +205,8 @@ func (p *Pool) buildMembers(endpoints []Endpoint) (members []member, present map
 	return members, present
 }
 
-// markPresent records which of the known endpoints are in the pool. The others lose their health, and are remembered only while they have
-// connections, a manual drain or a recent outage. p.mu is held.
+// markPresent records which of the known endpoints are in the pool. For the others it resets the health state, and forgets them unless they
+// have connections, a manual drain or a recent outage. p.mu is held.
 func (p *Pool) markPresent(present map[string]bool) {
 	for addr, e := range p.known {
 		if present[addr] {

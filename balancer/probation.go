@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
+// An endpoint in a crash loop has the fewest connections after each restart. A policy that counts connections would refill it just in time
+// for the next crash. So an endpoint that fails again soon after its return is put on probation: Pick prefers the other endpoints.
+
 // stableAfter is how long an endpoint must stay up until its outages are forgotten.
 const stableAfter = 5 * time.Minute
 
-// outages is the recent history of an endpoint's unplanned outages. An endpoint that has failed again soon after its return is on
-// probation, which means that picks prefer the other endpoints. It is the emptiest after each crash, so a policy that counts connections
-// would otherwise refill it just in time for the next crash.
-//
+// outages is the recent history of an endpoint's unplanned outages, which decides whether it is on probation.
 // Changes need endpointState.mu.
 type outages struct {
 	ongoing  bool         // The endpoint is still down.
@@ -25,8 +25,8 @@ func (o *outages) areRecent(now time.Duration) bool { return now < time.Duration
 
 func (o *outages) onProbation(now time.Duration) bool { return o.repeated.Load() && o.areRecent(now) }
 
-// NoteOutage records that a discovery source is about to remove an endpoint because it is down, which the pool may not have noticed yet. It
-// does nothing if the pool has that address from another source, and so keeps it.
+// NoteOutage records an outage that a discovery source has noticed, perhaps before the pool. Call it before removing the endpoint. It does
+// nothing if the pool has the address from a different source, because the endpoint then stays in the pool.
 func (p *Pool) NoteOutage(down Endpoint) {
 	for _, m := range p.current.Load().members {
 		if m.Addr == down.Addr && m.Source == down.Source {
@@ -68,7 +68,7 @@ func (e *endpointState) endOutage() {
 	}
 }
 
-// becomeStableAt sets when the outages are forgotten. If the endpoint is on probation, it also makes picks look for probations.
+// becomeStableAt sets when the outages are forgotten.
 func (e *endpointState) becomeStableAt(at time.Duration) {
 	e.outages.stableAt.Store(int64(at))
 	if e.outages.repeated.Load() {
@@ -85,7 +85,7 @@ func (e *endpointState) forgetOutages() {
 	e.outages.stableAt.Store(0)
 }
 
-// adoptOutages continues with the history of the previous process. e.mu is held.
+// adoptOutages restores the history that the previous process has passed on in an upgrade. e.mu is held.
 func (e *endpointState) adoptOutages(h HealthState) {
 	e.outages.ongoing = h.InOutage && !e.up()
 	e.outages.repeated.Store(h.FailedAgain)
@@ -105,8 +105,8 @@ func (s *snapshot) avoidsForProbation(e *endpointState, now time.Duration) bool 
 	return !m.Backup && m.hasShare() && s.tiers[0].appliesProbation(now)
 }
 
-// appliesProbation reports whether picks in this tier respect probations. It must be the primary tier, and of its healthy endpoints, the
-// stable ones must be the majority and belong to at least two nodes. Otherwise a single node could end up with most of the clients.
+// appliesProbation reports whether picks in this tier avoid endpoints on probation. Only the primary tier does. To keep a single node from
+// getting most of the clients, the healthy endpoints that are not on probation must be the majority, and belong to at least two nodes.
 func (t *tier) appliesProbation(now time.Duration) bool {
 	if !t.primary {
 		return false
@@ -147,8 +147,9 @@ func (q *query) anyMayBeOnProbation() bool {
 	return false
 }
 
-// waivesProbation reports whether this pick ignores probations, as a few picks do for clients that cannot be retried. The stable nodes may
-// be at EMQX's max_connections without failing any probe, and such a client would otherwise never reach the only node with capacity.
+// waivesProbation reports whether this pick ignores probations. It is true at random for a few of the clients that cannot be retried.
+// The node on probation may be the only node with capacity, because the others can be at EMQX's max_connections without failing any probe.
+// A client that gets a single attempt would otherwise never reach that node.
 func (t *tier) waivesProbation(q *query) bool {
 	const shareDivisor = 3 // The waived picks are a third of one endpoint's equal share.
 	return q.NoRetry && rand.N(shareDivisor*len(t.candidates)) == 0

@@ -25,9 +25,11 @@ func (p *Pool) NeverWorked() bool {
 	return len(members) > 0 && !p.HasWorked()
 }
 
-// Reach probes one endpoint after the other until [Pool.HasWorked] or the context ends, so that a new edge can become ready without a
-// client. It follows Update, and does not wait for a probe that hangs. A failed probe does not count against the endpoint, but is passed to
-// onFailure, which may be called concurrently. timeout limits each probe. When Reach returns, all goroutines that it started have ended.
+// Reach probes the endpoints in turn until one of them works or ctx ends. That lets a new mqedge process become ready before it has any
+// client. Reach includes endpoints that are added meanwhile, and starts the next probe even if an earlier one hangs.
+//
+// timeout limits each probe. A failed probe does not count against the endpoint, but is passed to onFailure, which may be called
+// concurrently. When Reach returns, all goroutines that it started have ended.
 func (p *Pool) Reach(ctx context.Context, prober Prober, timeout time.Duration, onFailure func(addr string, err error)) {
 	var probes sync.WaitGroup
 	defer probes.Wait()

@@ -10,10 +10,11 @@ import (
 	"time"
 )
 
-// reason describes the endpoint's passive health for the status and the log, or returns "" if no failures count. e.mu is held.
+// reason describes the endpoint's recent failures, and whether they have ejected it (taken it out of service). The text is for the status
+// and the log. It is "" if the endpoint is in use and has no recent failures. e.mu is held.
 func (e *endpointState) reason(s *snapshot, now time.Duration) string {
 	retryAt := time.Duration(e.retryAt.Load())
-	if retryAt == 0 {
+	if retryAt == 0 { // The endpoint is not ejected.
 		return e.reasonInUse(s, now)
 	}
 	return e.reasonEjected(s, retryAt-now)
@@ -50,8 +51,8 @@ func (e *endpointState) reasonEjected(s *snapshot, untilProbe time.Duration) str
 	return text
 }
 
-// describeFailures returns a text such as "connect failed: connection refused (2 of 3 within 10s)". failures is 0 if something other than
-// their number has ejected the endpoint, such as probes. The text is then only the cause.
+// describeFailures returns a text such as "connect failed: connection refused (2 of 3 within 10s)". If failures is 0, as when probes
+// have ejected the endpoint, it returns only the cause.
 func (e *endpointState) describeFailures(failures int, s *snapshot) string {
 	if failures == 0 {
 		return e.cause

@@ -5,25 +5,27 @@ import (
 	"time"
 )
 
+// An endpoint that refuses every login gains no connections, so a policy that counts connections would send it all new clients. To prevent
+// that, each refused or overdue login costs the endpoint some turns. A turn is one occasion on which the policy chooses the endpoint. When
+// the endpoint loses a turn, another endpoint gets that client.
+//
+// The penalty is not a time, because a device may try again after a second or after some minutes. Nor is it added to the connection count,
+// because a restarted node can be 100,000 connections behind the others.
+
 const (
-	// maxDoublings limits what one refusal costs to 32 turns. An endpoint that refuses everybody still gets some clients, which is how its
-	// recovery is noticed.
+	// maxDoublings limits what one refusal costs to 32 turns. An endpoint that refuses everybody must still get some clients, or its
+	// recovery would not be noticed.
 	maxDoublings = 5
 	// maxTurnsLost caps the total, because many logins that were in flight together may all be refused.
 	maxTurnsLost = 256
 )
 
-// refusals is an endpoint's penalty for the logins that it has refused or kept waiting since it last accepted one or restarted. An endpoint
-// that refuses everybody stays empty, so a policy that counts connections would otherwise send it all new clients.
-//
-// The penalty is a number of lost turns. When the policy chooses an endpoint that has lost a turn, another endpoint gets the client. The
-// penalty is not a time, because a device may try again after a second or after some minutes. Nor is it added to the connection count,
-// because a restarted node can be 100,000 connections behind the others.
+// refusals is an endpoint's penalty. It is cleared when the endpoint accepts a login or restarts.
 type refusals struct {
 	doublings atomic.Uint32 // How often the cost of a refusal has doubled. loseTurns caps it at maxDoublings.
 	accepted  atomic.Uint64 // The pool's acceptedLogins at the latest refusal.
-	turnsLost atomic.Int32
-	keys      atomic.Uint64 // A Bloom filter of the refused keys, so that Hash still sends other keys to this endpoint.
+	turnsLost atomic.Int32  // How many more times the endpoint will be passed over.
+	keys      atomic.Uint64 // A Bloom filter of the refused clients' hash keys. With [Hash], the penalty diverts only those clients.
 }
 
 // LoginRefused reports that the endpoint has refused a client for a reason that may be the client's, such as its password. That does not
@@ -64,8 +66,8 @@ func (l *Lease) LoginAccepted(took time.Duration) {
 	}
 }
 
-// forgetFailedLogins clears the lost turns and the overdue logins of an endpoint that may have been restarted. It is called at the end
-// of an outage, because logins that still wait keep costing turns until then. e.mu is held.
+// forgetFailedLogins clears the penalty and the overdue logins of an endpoint that may have been restarted. Call it when an outage ends,
+// and not when it begins, because unanswered logins keep adding to the penalty during the outage. e.mu is held.
 func (e *endpointState) forgetFailedLogins() {
 	e.refusals.forget()
 	e.overdue = overdueLogins{}
@@ -73,13 +75,14 @@ func (e *endpointState) forgetFailedLogins() {
 }
 
 func (r *refusals) forget() {
-	if r.keys.Load() != 0 {
+	if hasPenalty := r.keys.Load() != 0; hasPenalty {
 		r.doublings.Store(0)
 		r.turnsLost.Store(0)
 		r.keys.Store(0)
 	}
 }
 
+// bit returns the key's bit in refusals.keys.
 func (k Key) bit() uint64 { return 1 << (k % 64) }
 
 // losesTurn reports whether the penalty makes a client with this key go to another endpoint.
@@ -87,11 +90,12 @@ func (r *refusals) losesTurn(key Key) bool {
 	if r.turnsLost.Load() <= 0 {
 		return false
 	}
-	return key == 0 || r.keys.Load()&key.bit() != 0
+	hasNoHashKey := key == 0
+	return hasNoHashKey || r.keys.Load()&key.bit() != 0
 }
 
-// pick applies the policy, and passes over an endpoint that loses its turn. It stays within the tier, because wrong passwords must not send
-// anybody to a backup.
+// pick applies the policy, and replaces the chosen endpoint if it has a penalty. The replacement comes from the same tier (such as the
+// primary endpoints), because wrong passwords must not send anybody to a backup.
 func (t *tier) pick(q query) *endpointState {
 	first := t.choose(q)
 	if first == nil {
@@ -109,8 +113,8 @@ func (t *tier) pick(q query) *endpointState {
 	return other
 }
 
-// pickInstead picks a replacement for first among the endpoints without lost turns. Each endpoint that has lost turns then has one fewer.
-// If there is no replacement, it picks at random. But if first is only slow (see isOnlySlow), it returns nil, so that first is kept.
+// pickInstead picks a replacement for first among the endpoints without a penalty, and reduces the other endpoints' penalties by one turn.
+// If there is no replacement, it picks at random. But if first is only slow (see isOnlySlow), it returns nil, and the caller keeps first.
 //
 // It ignores probations (see [outages]). Otherwise endpoints that refuse everybody could pass their clients to each other, and never to a
 // working endpoint on probation.

@@ -18,12 +18,14 @@ const (
 	revisitPause = 5 * time.Second
 )
 
-// Revisit keeps the status of unreachable endpoints current, until the context ends. It probes each endpoint whose [Contact] has a
-// ConnectError until a probe succeeds, because no client may ever be sent there to clear the error. It skips endpoints that are ejected or
-// fail their check, since Verify or Check probes them.
+// Revisit keeps the status that operators see for unreachable endpoints current, until the context ends.
 //
-// The results change only the Contact. So Revisit also works if MaxFails is 0, and is separate from Verify, whose timing decides about
-// ejections. When it returns, all goroutines that it started have ended. Only one Revisit may run at a time.
+// After failed connections, an endpoint's [Contact] shows a ConnectError until a connection succeeds. If the endpoint gets no more clients,
+// that error would stay forever. So Revisit probes such endpoints until they respond. It skips endpoints that are ejected or fail their
+// check, since [Pool.Verify] or [Pool.Check] probes those.
+//
+// Revisit never ejects or restores an endpoint, and also works if MaxFails is 0. When it returns, all goroutines that it started have
+// ended. Only one Revisit may run at a time.
 func (p *Pool) Revisit(ctx context.Context, prober Prober) {
 	for {
 		select {
@@ -47,8 +49,8 @@ func (p *Pool) revisitRound(ctx context.Context, prober Prober) {
 	defer running.Wait()
 	slots := make(chan struct{}, maxVerifying)
 	for _, m := range p.current.Load().members {
-		fails, due := m.state.needsRevisit()
-		if fails {
+		unreachable, due := m.state.needsRevisit()
+		if unreachable {
 			p.wakeRevisit()
 		}
 		if !due || ctx.Err() != nil {
@@ -70,12 +72,12 @@ func (p *Pool) revisitRound(ctx context.Context, prober Prober) {
 }
 
 // needsRevisit reports whether the endpoint has a ConnectError, and whether a probe is due for that.
-func (e *endpointState) needsRevisit() (fails, due bool) {
+func (e *endpointState) needsRevisit() (unreachable, due bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := e.pool.now()
-	fails = e.contact(now).ConnectError != ""
-	return fails, fails && e.up() && now >= e.connectFailures.probeAt
+	unreachable = e.contact(now).ConnectError != ""
+	return unreachable, unreachable && e.up() && now >= e.connectFailures.probeAt
 }
 
 func (e *endpointState) noteFailedRevisit(err error) {

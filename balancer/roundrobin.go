@@ -11,7 +11,7 @@ import (
 type roundRobin struct {
 	candidates []candidate
 	cycle      []uint32       // indexes of candidates
-	turns      *atomic.Uint64 // the position in the cycle, shared by all picks
+	position   *atomic.Uint64 // in the cycle, shared by all picks
 }
 
 const (
@@ -22,22 +22,22 @@ const (
 	maxSkips = 64
 )
 
-func newRoundRobin(candidates []candidate, turns *atomic.Uint64) *roundRobin {
-	return &roundRobin{candidates, newCycle(slotsOf(candidates)), turns}
+func newRoundRobin(candidates []candidate, position *atomic.Uint64) *roundRobin {
+	return &roundRobin{candidates, newCycle(slotsOf(candidates)), position}
 }
 
-// pick skips an unavailable candidate by advancing the shared position again. So that candidate's share spreads over all others; taking the
-// next candidate without advancing would double the share of a neighbour.
+// pick advances the position in the cycle, and takes the candidate in that slot. If the candidate is unavailable, pick advances again,
+// which spreads its share evenly over all others.
 //
-// A retry picks at random and does not advance. Otherwise, with one of two endpoints dead, the retries would use up all turns of the live
-// one, and nearly every connection would begin with the dead one.
+// A retry picks at random and does not advance. Suppose that one of two endpoints is dead. Retries would then use up all slots of the live
+// endpoint, and nearly every first attempt would go to the dead one.
 func (r *roundRobin) pick(q query) *endpointState {
 	if q.isRetry() {
 		return q.takeAny(r.candidates)
 	}
 	for range min(len(r.cycle), maxSkips) {
-		turn := r.turns.Add(1) % uint64(len(r.cycle))
-		e := r.candidates[r.cycle[turn]].endpoint
+		slot := r.position.Add(1) % uint64(len(r.cycle))
+		e := r.candidates[r.cycle[slot]].endpoint
 		if q.available(e, e.active.Load()) && q.take(e) {
 			return e
 		}

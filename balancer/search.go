@@ -14,7 +14,7 @@ type Picker interface {
 // Search goes through the endpoints for one connection or request, until one of them serves it. Set the exported fields, and then call
 // [Search.Next] for each attempt and [Search.Failed] after each one that failed.
 //
-// Three kinds of failure do not use up a try:
+// Tries limits how many endpoints may fail. Three kinds of failure do not count towards that limit:
 //
 //   - The endpoint was silent, which means that it did not answer the SYN soon; see [Watch]. It may only be slow. So if the other endpoints
 //     fail, the search returns to it, and then waits for as long as the caller allows.
@@ -25,7 +25,7 @@ type Search struct {
 	Unfit    []EndpointID // as in [PickInfo]
 	Harmless bool         // as in [PickInfo]
 	NoRetry  bool         // as in [PickInfo]
-	Tries    int          // how many endpoints may fail, and how many silent ones may be skipped; 0 means all
+	Tries    int          // the maximum of failed endpoints, and separately of skipped silent ones; 0 means no limit
 
 	picked   []EndpointID
 	skipped  []*endpointState // silent endpoints to return to
@@ -66,9 +66,11 @@ func (s *Search) Failed(l *Lease, err error) {
 
 // costsNoTry reports whether a failed attempt leaves the remaining Tries unchanged.
 //
-// A closed port normally costs no try: it has seen nothing of the client and has taken no time, and a dead node leaves several closed
-// ports. It does cost one if Tries is 1, which asks for no other endpoint. It also costs one at an ejected endpoint, which is picked only
-// if all are down: each client of a reconnect storm would otherwise dial the whole pool.
+// A closed port normally costs no try. The attempt has sent nothing and taken no time, and one dead node can leave several closed ports.
+// There are two exceptions:
+//
+//   - Tries is 1, so the caller wants no second endpoint.
+//   - The endpoint was ejected, and was picked only because all are down. Each client of a reconnect storm would dial the whole pool.
 func (s *Search) costsNoTry(l *Lease, err error) bool {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		knownToBeDown := l.ejection != 0
@@ -77,8 +79,8 @@ func (s *Search) costsNoTry(l *Lease, err error) bool {
 	return errors.Is(err, ErrNoRoute)
 }
 
-// Watch returns the [Watch] for the attempt with the latest lease. That attempt may not leave a silent endpoint if the search has a single
-// try, has skipped as many endpoints as it has tries, or has returned to the skipped ones.
+// Watch returns the [Watch] for the attempt with the latest lease. The Watch decides when to give up on a silent endpoint. It never gives
+// up if Tries is 1, if Tries endpoints were skipped already, or if the search has returned to the skipped endpoints.
 func (s *Search) Watch(l *Lease) Watch {
 	maySkipMore := s.Tries != 1 && s.withinTries(len(s.skipped))
 	return Watch{

@@ -6,15 +6,17 @@ import (
 	"time"
 )
 
-// An attempt to connect is overdue if its SYN has had no answer for [portState.synWait]. If a [Watch] then gives up on the endpoint, the
-// endpoint is silent, and picks avoid it for a while.
+// A dead host does not answer SYN, so a client would wait for the whole connect timeout. This file gives up earlier if another endpoint can
+// take the client. An attempt is "overdue" once its SYN has had no answer for [portState.synWait]. If a [Watch] then ends the attempt, the
+// endpoint is "silent", and new connections avoid it for a while.
+
 const (
 	// minSynWait is the minimum wait before another endpoint is considered (as in RFC 8305 section 5).
 	minSynWait = 250 * time.Millisecond
 	// maxSynWait is the wait for a distant endpoint. It leaves time to reach another endpoint within a second.
 	maxSynWait = 700 * time.Millisecond
-	// backupSynWait is the wait if only a backup is left. The kernel sends SYN again after a second (RFC 6298 section 2.1), so a single
-	// lost packet does not send a client to a backup.
+	// backupSynWait is the wait if only backup endpoints are left. The kernel sends SYN again after a second (RFC 6298 section 2.1), so
+	// a single lost packet does not send a client to a backup.
 	backupSynWait = time.Second + minSynWait
 	// congestionTime is how long an endpoint does not count as an alternative after an attempt to connect to it was overdue.
 	congestionTime = time.Second
@@ -40,7 +42,7 @@ func (p *portState) synWait() time.Duration {
 	return min(max(2*time.Duration(p.connectTime.Load()), minSynWait), maxSynWait)
 }
 
-// isRecent reports whether the time in at is set, and was less than d ago.
+// isRecent reports whether at is set, and less than d ago.
 func isRecent(at *atomic.Int64, now, d time.Duration) bool {
 	t := time.Duration(at.Load())
 	return t != 0 && now-t < d
@@ -54,20 +56,19 @@ func (e *endpointState) port(other bool) *portState {
 	return &e.ownPort
 }
 
-// Watch decides whether an attempt to connect goes on waiting. It is immutable, so the attempt may run in another goroutine than its
-// [Search].
+// Watch decides whether an attempt to connect goes on waiting. It is an immutable copy of the [Search]'s state, so the attempt may run in
+// a different goroutine.
 type Watch struct {
 	endpoint      *endpointState
-	picked, unfit []EndpointID
+	picked, unfit []EndpointID // The endpoints that the search has already tried, and those that its caller rules out.
 	otherPort     bool
 	mayLeave      bool // The search allows giving up on this endpoint; see [Search.Watch].
 }
 
 // Unanswered is called several times a second while the endpoint has not answered SYN. It returns ErrSilent if the attempt should end.
 //
-// That requires that the endpoint accepts no other connections either, and that some other endpoint has no overdue attempts. The reason is
-// that a full accept queue also drops SYN: in a reconnect storm, clients that go from one full queue to the next would only add to the
-// load.
+// A live endpoint also drops SYN when its accept queue is full. In a reconnect storm, going from one full queue to the next would only add
+// load. So the attempt ends only if this endpoint accepts no other connections either, and another endpoint has no overdue attempts.
 func (w Watch) Unanswered(waited time.Duration) error {
 	if w.endpoint == nil {
 		return nil
@@ -124,7 +125,6 @@ func (w Watch) isAlternative(e *endpointState, now time.Duration) bool {
 	return !congested
 }
 
-// beginSilence makes picks avoid the endpoint for a while.
 func (e *endpointState) beginSilence() { e.silentUntil.Store(int64(e.pool.now() + silenceTime)) }
 
 // probedInSilence ends or prolongs a silence by the result of a probe. If the probe succeeded, the endpoint may be distant, so later

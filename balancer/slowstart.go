@@ -16,8 +16,8 @@ func (s SlowStart) on() bool {
 	return s.ConnectsPerSecond > 0 && s.For > 0
 }
 
-// next takes a token for one connection, and returns the new state of the bucket and whether there was a token. The state is a single time,
-// spent, until which earlier connections have used up the rate. This is the generic cell rate algorithm (ITU-T I.371).
+// next takes a token for one connection, and returns the bucket's new state and whether there was a token. The state, spent, is the time at
+// which the bucket will be full again. Each connection moves it one step later. This is the generic cell rate algorithm (ITU-T I.371).
 func (s SlowStart) next(spent, now time.Duration) (after time.Duration, ok bool) {
 	step := time.Second / time.Duration(s.ConnectsPerSecond)
 	after = max(spent, now) + step

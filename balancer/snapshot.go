@@ -20,8 +20,9 @@ type snapshot struct {
 	terminating     []candidate // not in the tiers; see [Endpoint.Terminating]
 	wanted          []candidate // part of the primary tier; see [Pool.WantLogin]
 
-	weakest    Firmness  // the lowest firmness among the exclusions; see [Pool.Exclude]
-	lastResort *snapshot // this snapshot without the weakest exclusions; nil if all exclusions always hold
+	// [Pool.Exclude] keeps endpoints out of the tiers. The [Firmness] of an exclusion says whether it is lifted when no endpoint is left.
+	weakest    Firmness  // the lowest firmness among the exclusions
+	lastResort *snapshot // this snapshot with the weakest exclusions lifted; nil if none can be lifted
 }
 
 // member is an endpoint of the pool, with those of its properties that may change from one snapshot to the next.
@@ -80,7 +81,7 @@ func (s *snapshot) buildTiers(p *Pool) {
 			continue
 		}
 		c := candidate{endpoint: m.state, weight: m.Weight, seed: m.state.seed}
-		if s.Strict && m.Node != "" { // A key then gets the same node in the pools for all of its ports.
+		if s.Strict && m.Node != "" { // Hash on the node, so that a client reaches the same node through any of the node's ports.
 			c.seed = uint64(KeyOf(m.Node))
 		}
 		switch {
@@ -164,8 +165,8 @@ func (s *snapshot) pickAmong(tiers []tier, q query) *endpointState {
 	return nil
 }
 
-// pickUnhealthy picks regardless of health. First, and Hash with a key, keep their order of endpoints. Otherwise the choice is random,
-// since dead endpoints have the fewest connections and the policy would prefer them.
+// pickUnhealthy picks regardless of health. A policy that ranks the endpoints is applied as usual. Otherwise the choice is random, because
+// dead endpoints have the fewest connections and the policy would prefer them.
 func (s *snapshot) pickUnhealthy(q query) *endpointState {
 	q.ignoreHealth = true
 	if s.ranks(q.Key) {
@@ -184,11 +185,12 @@ func (s *snapshot) hasFixedOrder() bool { return s.Strict || s.Policy == First }
 
 // ranks reports whether the policy has a fixed preference among the endpoints for this key. The pickers then implement [ranking].
 func (s *snapshot) ranks(key Key) bool {
-	hashesKey := s.Policy == Hash && key != 0
+	hashesKey := s.Policy == Hash && key != 0 // 0 means that the connection has no key.
 	return s.Policy == First || hashesKey
 }
 
-// byPolicy tries one tier after the other. A client's first attempt prefers a primary endpoint that is in backoff or silent to a backup.
+// byPolicy tries one tier after the other. Before a client's first attempt falls back to the next tier, it also tries the endpoints that
+// are avoided after a recent failure or an unanswered SYN.
 func byPolicy(tiers []tier, q query) *endpointState {
 	for i, t := range tiers {
 		if e := t.pick(q); e != nil {

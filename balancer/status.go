@@ -11,10 +11,10 @@ import (
 type Status struct {
 	Name      string           `json:"name"`
 	Policy    Policy           `json:"policy"`
-	Endpoints []EndpointStatus `json:"endpoints"` // in the order of Update; never nil
+	Endpoints []EndpointStatus `json:"endpoints"` // in the order given to Pool.Update; never nil
 }
 
-// EndpointStatus is one endpoint. The totals count from when it was first known.
+// EndpointStatus describes one endpoint, which the comments below call "it". The totals count from when the pool first knew it.
 type EndpointStatus struct {
 	Address  string `json:"address"`
 	Name     string `json:"name,omitempty"`
@@ -22,9 +22,9 @@ type EndpointStatus struct {
 	Weight   uint32 `json:"weight"`
 	Source   string `json:"source"`
 	Backup   bool   `json:"backup"`
-	Up       bool   `json:"up"`       // neither ejected nor failing its check
-	Draining bool   `json:"draining"` // it is drained, or it is excluded although it is up
-	Ejected  bool   `json:"ejected"`  // by passive health
+	Up       bool   `json:"up"`       // it is neither Ejected nor failing its active health check
+	Draining bool   `json:"draining"` // it is Drained, or it is Excluded although it is Up
+	Ejected  bool   `json:"ejected"`  // failed connections have taken it out of service
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
 
 	EMQXName string `json:"-"` // See [Endpoint].
@@ -37,14 +37,14 @@ type EndpointStatus struct {
 	// Drained means that it is out of service on purpose: by a command, because its pod is terminating, or because it has told its health
 	// check that it wants no new connections.
 	Drained bool `json:"drained,omitempty"`
-	// Excluded means that mqedge withholds new connections from it, because it is impaired, or its node lacks its hooks or is not known to
-	// be in its cluster.
+	// Excluded means that mqedge gives it no new connections for one of these reasons: it is [Endpoint].Impaired, its EMQX node runs without
+	// its hooks, or that node is not known to be in the cluster.
 	Excluded bool `json:"excluded,omitempty"`
 
 	// Refusing means that it is down only because it has refused new clients, as a full node does. It may still serve connected clients.
 	Refusing bool `json:"-"`
 
-	// BusyFor is how long it has kept closing new connections without a response, while it accepted others.
+	// BusyFor is how long it has seemed to limit its connection rate: it closes some new connections without a response, and accepts others.
 	BusyFor time.Duration `json:"-"`
 
 	// LoginsHang means that its latest logins have all waited several seconds for a CONNACK. AnswerSeconds is then at least that wait.
@@ -54,8 +54,7 @@ type EndpointStatus struct {
 
 	// UpSince is when the endpoint joined the pool, or last came up after it was down.
 	UpSince time.Time `json:"-"`
-	// AdmittedAt is when the endpoint was sent the latest client login that it accepted. The logins of health checks do not count. It is zero
-	// if there was no such login.
+	// AdmittedAt is when its latest successful client login was sent, or zero. The logins of health checks do not count.
 	AdmittedAt time.Time `json:"-"`
 
 	Connections    int64   `json:"connections"`
@@ -77,8 +76,8 @@ func (p *Pool) Status() Status {
 	return status
 }
 
-// Absent describes the endpoints that are not in the pool any more but still have connections, ordered by address. Only their addresses,
-// names, nodes, counters and drains are known.
+// Absent describes the endpoints that are not in the pool any more but still have connections, ordered by address. Their health is not
+// tracked, so they all show as Up.
 func (p *Pool) Absent() []EndpointStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -107,7 +106,7 @@ type observation struct {
 	now       time.Duration
 	ejected   bool
 	refusing  bool   // as in [EndpointStatus]
-	failures  string // the failures that still count, in words
+	failures  string // a description of the recent failures
 	cause     string // as in [EndpointStatus]
 	check     CheckState
 	contact   Contact

@@ -5,16 +5,17 @@ import (
 	"math"
 )
 
-// Surplus tells a rebalance how many connections to move away from each endpoint, by address. That is the excess over the endpoint's fair
-// share, if it is more than threshold percent. The fair share is the part of all connections that its weight gives it. A backup has no
-// share while there are primary endpoints. With [Hash], [Lease.Misplaced] says which connections to move. With [Options].Strict, every
-// connection counts as surplus, because a rebalance that stopped at a share would leave some connections of a key behind.
+// Surplus tells a rebalance how many connections to move away from each endpoint, by address. Each endpoint has a fair share of all
+// connections, in proportion to its weight. The connections above that share are surplus if they exceed threshold percent of it.
+//
+// With [Hash], [Lease.Misplaced] says which connections to move. With [Options].Strict, all connections with the same hash key belong on
+// one endpoint, whatever its share. Every connection then counts as surplus, and Misplaced alone decides.
 //
 // Endpoints that have only ever failed are ignored. Unless requireAll is true, so are those that are drained, excluded, impaired or
 // unhealthy, with their connections.
 //
-// If one of the remaining endpoints cannot take its share, because it is out of use, in slow start, on probation (see [outages]) or full,
-// there is no surplus. waitsFor is then a sentence that names this endpoint.
+// The rebalance has to wait if a remaining endpoint cannot take its share: it is out of use, in slow start, on probation after repeated
+// failures, or full. surplus is then nil, and waitsFor is a sentence that names this endpoint.
 func (p *Pool) Surplus(threshold int, requireAll bool) (surplus map[string]int, waitsFor string) {
 	s := p.current.Load()
 	counted, waitsFor := p.countedMembers(s, requireAll)
@@ -113,8 +114,9 @@ func (m *member) describe(predicate string) string {
 	return fmt.Sprintf("endpoint %s (%s) %s", m.Name, m.Addr, predicate)
 }
 
-// Misplaced reports whether a rebalance may move the connection of l. With [First], and with [Hash] and a key, that is so if the policy
-// prefers another endpoint that has capacity. With other policies, or with Hash and no key, it is always true.
+// Misplaced reports whether a rebalance may move the connection of l. key is the client's hash key, or 0. The policy [First] prefers a
+// particular endpoint, and so does [Hash] with a key. The connection may then move only if the preferred endpoint is another one and has
+// capacity. In all other cases, Misplaced returns true.
 func (l *Lease) Misplaced(key Key) bool {
 	if l.endpoint == nil {
 		return true

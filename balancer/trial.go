@@ -1,8 +1,10 @@
 package balancer
 
-// TakeTrial reserves a connection for a trial: the caller's own test of an endpoint that was ejected for refusing connections. With
-// [Options].Trials, a probe does not restore such an endpoint, but makes one trial due. The caller must call [Lease.Done] once if due is
-// true, and [Served] then restores the endpoint.
+// Normally, a successful probe restores an endpoint that was ejected for refusing connections. With [Options].Trials, the probe only makes
+// a trial due: the pool's user tests the endpoint itself, and that result decides.
+
+// TakeTrial returns a lease for testing the endpoint, if a trial is due. The caller must then report the result once with [Lease.Done]. The
+// outcome [Served] restores the endpoint.
 func (p *Pool) TakeTrial(id EndpointID) (lease Lease, due bool) {
 	m := p.current.Load().member(id)
 	if m == nil {
@@ -12,11 +14,11 @@ func (p *Pool) TakeTrial(id EndpointID) (lease Lease, due bool) {
 	if !offered || !m.state.ejected() {
 		return Lease{}, false
 	}
-	m.state.active.Add(1) // also if it is drained, so that it is ready when the drain ends
+	m.state.active.Add(1) // A drained endpoint is tested too, so that it is ready when the drain ends.
 	return newLease(m.state), true
 }
 
-// Eject is like DoneError with [Refused], but this one failure ejects the endpoint, as far as the pool's options allow any ejection.
+// Eject is like DoneError with [Refused], but ejects the endpoint without waiting for further failures, if the pool allows an ejection.
 func (l *Lease) Eject(err error) {
 	if l.endpoint == nil || l.done {
 		return

@@ -2,13 +2,14 @@ package balancer
 
 import "time"
 
-// successTTL is how long a successful connect or probe counts for [Pool.SeenWorking]. A new probe is requested after a third of that time,
-// so that its result arrives before the success expires.
+// If an endpoint's host vanishes without closing its connections, TCP takes many minutes to notice. Package proxy uses the methods in this
+// file to end such connections sooner.
+
+// successTTL is how long a successful connect or probe counts as recent. [Pool.SeenWorking] requests a new probe after a third of it.
 const successTTL = 15 * time.Second
 
-// MayHaveVanished returns the endpoints that have connections although their hosts may be gone, so that the caller can find dead
-// connections sooner. These are the endpoints that are down, and those that discovery has removed or reports as impaired. An endpoint that
-// is down leaves the list with its first success, even before it is in use again.
+// MayHaveVanished returns the endpoints that still have connections although their hosts may be gone. Such an endpoint is down and has
+// failed its latest attempt, or discovery has removed it or doubts that it works ([Endpoint].Impaired).
 func (p *Pool) MayHaveVanished() []EndpointID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -25,9 +26,8 @@ func (p *Pool) MayHaveVanished() []EndpointID {
 	return ids
 }
 
-// SeenWorking reports whether any endpoint in use has worked recently, which shows that this host's own network is intact. Being up is not
-// enough, because an endpoint that nobody tries stays up. SeenWorking requests probes to keep its result fresh, so call it every few
-// seconds.
+// SeenWorking reports whether a connect or a probe to a healthy endpoint has succeeded recently. If none has, this host's own network may
+// be down. Call it every few seconds, because it also requests the probes that keep its result fresh.
 func (p *Pool) SeenWorking() bool {
 	s := p.current.Load()
 	seen := false
@@ -36,7 +36,7 @@ func (p *Pool) SeenWorking() bool {
 		if !m.serves() || m.Impaired != "" {
 			continue
 		}
-		if !s.countsFailuresOf(m.state) { // No probe can be requested, so the latest attempt counts.
+		if !s.countsFailuresOf(m.state) { // Without passive health there are no such probes. Use the latest attempt, however old.
 			seen = seen || m.state.workedLast()
 			continue
 		}

@@ -12,8 +12,8 @@ import (
 const (
 	verifyTimeout = 2 * time.Second // for one probe
 	maxVerifying  = 64              // concurrent probes
-	// failedProbesThatEject is how many probes in a row must fail to eject an endpoint. Together with the client that was not served, that
-	// is enough to tell a hung endpoint from a lost packet.
+	// failedProbesThatEject is how many probes in a row must fail before an endpoint is ejected (taken out of service). One failed probe
+	// could be just a lost packet.
 	failedProbesThatEject = 2
 )
 
@@ -65,7 +65,7 @@ func (p *Pool) Recheck(selected func(Endpoint) bool) {
 	}
 }
 
-// makeProbeDue makes the next probe of an ejected endpoint due.
+// makeProbeDue moves the next probe of an ejected endpoint forward to now.
 func (e *endpointState) makeProbeDue() {
 	now := timestamp(e.pool.now())
 	if at := e.retryAt.Load(); at > now {
@@ -165,8 +165,8 @@ func (e *endpointState) probeSucceeded(ejection uint32) {
 	}
 }
 
-// probeFailed counts a failed probe, which started at began. It reports whether that ejected the endpoint, and why. Two failures in a row
-// eject an endpoint unless it is the only one. If that would exceed MaxEjected, another endpoint must also be seen to work.
+// probeFailed counts a failed probe that started at began, and reports whether it has ejected the endpoint. Two failures in a row eject an
+// endpoint, unless it is the pool's only one. Once MaxEjected is reached, an ejection also requires that another endpoint responds.
 func (e *endpointState) probeFailed(err error, began time.Duration) (reason string, ejected bool) {
 	e.pool.ejecting.Lock()
 	defer e.pool.ejecting.Unlock()
@@ -205,7 +205,7 @@ func (e *endpointState) probeFailed(err error, began time.Duration) (reason stri
 }
 
 // anotherResponded reports whether an endpoint in use, other than e, has served a client or passed a probe since the given time. If so, the
-// fault is in e, and not in this host or in something that all endpoints depend on. It requests probes of those that have not.
+// fault is in e, and not in this host or in a shared dependency. Until it finds such an endpoint, it requests probes of the others.
 func (s *snapshot) anotherResponded(e *endpointState, since time.Duration) bool {
 	for _, t := range s.tiers {
 		for _, c := range t.candidates {

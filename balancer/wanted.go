@@ -2,13 +2,14 @@ package balancer
 
 import "slices"
 
-// The endpoints of [Pool.WantLogin] get at least one of every wantedEvery new clients. They may be refusing everybody, so that share is
-// small: round robin would give each of three nodes a third.
+// A caller may need to see whether an endpoint accepts the login of a real client, but the pool's policy may never send a client there.
+// [Pool.WantLogin] reserves some clients for such "wanted" endpoints.
+
+// One of every wantedEvery new clients goes to a wanted endpoint. The share is small because those endpoints may be refusing everybody.
 const wantedEvery = 8
 
-// WantLogin sends the next new client, and then every eighth, to one of the primary endpoints with these addresses, whatever their load and
-// their refused logins. The caller uses it to see whether they accept a real client's login. The addresses replace those of the previous
-// call. A pool with [Options].Strict or the policy [First] ignores them.
+// WantLogin replaces the addresses of the wanted endpoints. The next new client, and then every eighth, goes to one of them, even if it is
+// loaded or has refused logins. Only primary endpoints can be wanted. WantLogin has no effect with [Options].Strict or the policy [First].
 func (p *Pool) WantLogin(addrs []string) {
 	addrs = slices.Sorted(slices.Values(addrs))
 	p.mu.Lock()
@@ -23,7 +24,7 @@ func (p *Pool) WantLogin(addrs []string) {
 	p.notify(changes)
 }
 
-// pickWanted reserves a connection on a wanted endpoint if it is the turn of those endpoints, and otherwise returns nil.
+// pickWanted reserves a connection on a wanted endpoint for one of every wantedEvery new clients. For the others it returns nil.
 func (s *snapshot) pickWanted(q query) *endpointState {
 	if len(s.wanted) == 0 || s.hasFixedOrder() || q.isRetry() {
 		return nil
