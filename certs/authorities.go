@@ -40,9 +40,11 @@ func (a *authorities) namesSize() int {
 	return size
 }
 
-// needVerifier reports whether a [verifier] has to replace the verification of crypto/tls for these client CAs. That is so if their names
-// are too long, because crypto/tls always sends them all, or if a CA has an RSA-PSS key, which crypto/tls only reports as an unknown CA.
-// In FIPS mode crypto/tls must do the verification, because it enforces the FIPS restrictions on chains.
+// needVerifier reports whether mqedge's own [verifier] must check client certificates instead of crypto/tls. There are two reasons:
+//   - The CAs' names are too long for small clients. If crypto/tls verifies, it always sends them all.
+//   - A CA has an RSA-PSS key. crypto/tls would misreport it as an unknown CA.
+//
+// In FIPS mode the result is false, because only crypto/tls enforces the FIPS restrictions on chains.
 func (a *authorities) needVerifier() bool {
 	hasPSSKey := func(ca *x509.Certificate) bool { return checkPSS(ca) != nil }
 	return !fips140.Enabled() && (a.namesSize() > maxCANamesSize || slices.ContainsFunc(a.certs, hasPSSKey))

@@ -135,8 +135,8 @@ func (s *Store) CRLVersion() uint64 {
 	return s.Version()
 }
 
-// verifiedChains returns the verified chains of a client with a certificate. If the rule has its own verifier, crypto/tls has chains only
-// for a resumed session, so after a full handshake the certificate is verified again.
+// verifiedChains returns the verified chains of a client with a certificate. If the rule has its own verifier, cs has no chains after a
+// full handshake. The certificate is then verified again to get them.
 func (r *clientRule) verifiedChains(cs tls.ConnectionState) ([][]*x509.Certificate, error) {
 	switch {
 	case len(cs.VerifiedChains) > 0:

@@ -85,8 +85,8 @@ func (s *ClientStore) ClientConfig(serverName string) *tls.Config {
 	return config
 }
 
-// clientCertificate returns the certificate even if the server asks for other CAs, because the server's error is then more helpful than
-// if it got no certificate.
+// clientCertificate returns the certificate even if the server asks for one from other CAs. A server's error about a wrong certificate is
+// more helpful than its error about a missing one.
 func (s *ClientStore) clientCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	return s.current.Load().cert, nil
 }

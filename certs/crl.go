@@ -77,7 +77,8 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 	h := newHierarchy(cas)
 	for _, ca := range cas {
 		if revoked := h.revokedAtOrAbove(ca, r); revoked != nil {
-			id := idOf(ca) // Also stored without its key, which the chains from tickets and from older versions may lack.
+			// The id is also stored without the CA's key. A chain from a session ticket or from an older mqedge may lack the keys.
+			id := idOf(ca)
 			r.revokedCAs[id], r.revokedCAs[certificateID{issuer: id.issuer, serial: id.serial}] = revoked, revoked
 		}
 	}
@@ -153,8 +154,8 @@ func (r *revocations) addList(list *crl, cas []*x509.Certificate) error {
 	return nil
 }
 
-// verify returns an error unless some chain has no revoked certificate, including the CAs. A chain that is a prefix of another chain does
-// not count, because it may end just below a revoked CA.
+// verify returns nil if at least one chain is free of revoked certificates, including its CAs. It skips a chain that is a prefix of another
+// chain, because the shorter chain may end just below a revoked CA.
 func (r *revocations) verify(chains [][]*x509.Certificate) error {
 	err, ids := errors.New("client certificate was not verified"), idsOf(chains)
 	for i, chain := range ids {
@@ -206,8 +207,8 @@ type crl struct {
 	at                   string // The position in the file, for error messages.
 }
 
-// parseCRL parses the first list in der and returns the rest. It cuts the entries out, and lets crypto/x509 parse the remainder as version
-// 2, the only version that it reads. It then puts the original signed bytes back, so that the signature can be verified.
+// parseCRL parses the first list in der, and returns the bytes after it. It gives crypto/x509 a copy without the entries. The copy is
+// marked as version 2, because crypto/x509 rejects version 1. The result gets the original signed bytes, for verifying the signature.
 func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 	outer, rest, ok := readTagged(der, tagSequence)
 	if !ok {

@@ -18,8 +18,9 @@
 //
 //   - A CA certificate for which the file has a renewed certificate with the same name and key, and a CRL for which the file has a later
 //     list of the same CA.
-//   - A certificate that peers may not need, once it has been expired for three weeks. That is any CA of a file but the last to expire, and
-//     a root or a cross-signature in a server's chain. The CRL of a CA that is no longer accepted is left out too.
+//   - A certificate that expired more than three weeks ago, if peers can possibly do without it. This applies to all CAs of a file except
+//     the last to expire, and to roots and cross-signatures in a server's chain.
+//   - The CRL of a CA that is no longer accepted.
 //   - All CAs but the last to expire, if an upstream's file has more than 50 CAs. Such a file is probably a copy of the system's roots.
 //   - Everything after the ten earliest expiries of a file, because each device may have its own CA.
 //

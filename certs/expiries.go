@@ -12,14 +12,15 @@ const (
 	// maxExpiriesOfFile limits the expiries that are reported for one file, because each device may have a CA of its own.
 	maxExpiriesOfFile = 10
 
-	// An upstream's file with more than maxPrivateCAs is taken for a copy of the system's roots, of which an endpoint needs only one.
+	// An upstream's CA file with more than maxPrivateCAs is assumed to be a copy of the system's roots. Most of those are not needed, so
+	// only the last to expire is reported.
 	maxPrivateCAs = 50
 )
 
 // Expiries lists when the certificates or CRLs of one file expire, the earliest first.
 //
-// Files often contain certificates that nobody needs any more, and mqedge cannot know which. Such a doubtful certificate is reported like
-// any other until it has been expired for three weeks. After that, it is obsolete and no longer reported.
+// Files often contain certificates that nobody needs any more. A certificate is called doubtful if mqedge cannot tell whether it is needed.
+// It is reported until three weeks after its expiry. After that, it is obsolete and no longer reported.
 type Expiries []Expiry
 
 // ChainExpiries returns the expiries of a chain that mqedge presents, which begins with the leaf. Every peer needs the leaf and the

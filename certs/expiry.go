@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// An expiry is [Soon] when less than 21 days and less than 1/4 of the lifetime are left, and likewise [Urgent]. The fraction keeps
-// short-lived certificates and daily CRLs that are renewed in time from causing a warning. ACME clients renew when a third is left.
+// mqedge warns before a certificate or a CRL expires. An expiry is [Soon] when less than 21 days and less than 1/4 of the lifetime are
+// left. For [Urgent], the limits are 2 days and 1/20. The fractions avoid warnings about short-lived certificates and daily CRLs that are
+// renewed in time. ACME clients, for example, renew when a third is left.
 const (
 	soonPeriod, soonFraction     = 21 * 24 * time.Hour, 4
 	urgentPeriod, urgentFraction = 2 * 24 * time.Hour, 20
@@ -79,7 +80,8 @@ func (e Expiry) Check(now time.Time) (urgency Urgency, message, remedy string) {
 // Essential reports whether connections are assumed to depend on the expiring item. It is false only for a client CA that may be unused.
 func (e Expiry) Essential() bool { return e.What != CA || e.Upstream || e.required }
 
-// neededByAllPeers reports whether a certificate of a presented chain is the leaf or the intermediate CA that issued it.
+// neededByAllPeers reports whether a certificate of a presented chain is the leaf or the intermediate CA that issued it. In a chain, only
+// those two never become obsolete.
 func (e Expiry) neededByAllPeers() bool { return e.obsoleteAt.IsZero() }
 
 func (e Expiry) isObsolete(now time.Time) bool {

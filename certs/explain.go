@@ -11,7 +11,8 @@ import (
 	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
-// Explain adds a remedy to an error of a TLS handshake if crypto/tls rejects what OpenSSL accepts.
+// Explain adds advice for the operator to the error of a TLS handshake. It covers the cases in which crypto/tls is stricter than OpenSSL,
+// and returns other errors unchanged.
 func Explain(err error) error {
 	if err == nil {
 		return nil

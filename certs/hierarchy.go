@@ -8,7 +8,7 @@ import (
 )
 
 // keyID is a truncated hash of a certificate's canonical subject and public key. It distinguishes CAs with the same name. The zero value
-// means that the key is unknown, because the certificate comes from a session ticket or from the handover state of an older version.
+// means that the key is unknown. That happens if the certificate was rebuilt from a session ticket, or passed on by an older mqedge.
 type keyID [16]byte
 
 func keyOf(cert *x509.Certificate) keyID {
@@ -39,10 +39,11 @@ func idsOf(chains [][]*x509.Certificate) [][]certificateID {
 	return ids
 }
 
-// hierarchy maps each CA of a file to its issuers in the same file. A root has none. A CA has several issuers if its issuer's certificate
-// was renewed or cross-signed.
+// hierarchy maps each CA of a CA file to its issuers in the same file. A root has none. A CA has several issuers if its issuer's
+// certificate was renewed or cross-signed.
 //
-// CRL checks need it because crypto/x509 ends a chain at any CA of the file, so a verified chain may not show a revoked CA further up.
+// crypto/x509 trusts every CA of the file, so a verified chain can end at an intermediate CA. CRL checks use the hierarchy to find a
+// revoked CA above the end of the chain.
 type hierarchy map[*x509.Certificate][]*x509.Certificate
 
 func newHierarchy(cas []*x509.Certificate) hierarchy {

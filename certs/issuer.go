@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// CheckIssuer returns an error with a remedy if a server's certificate names a URL for its issuer, and the chain lacks that issuer.
-// Browsers fetch it from there, so such a file seems to work, but devices do not. The URL is never fetched.
+// CheckIssuer detects a missing intermediate CA. It returns an error if the leaf names a URL for its issuer, and the chain lacks that
+// issuer. Such a chain works in browsers, which download the issuer, but fails on devices. CheckIssuer never fetches the URL.
 //
-// A root need not be sent, so there is no error if known has the issuer as a root. The leaf does not say whether any other issuer is a
-// root, so the error's text mentions that case. Only the leaf is checked, because the chain's last CA usually names the URL of a root.
+// Servers need not send a root, so there is no error if the issuer is one of the roots in known. Only the leaf is checked, because the
+// chain's last CA usually names the URL of a root.
 func CheckIssuer(file string, chain, known []*x509.Certificate) error {
 	if len(chain) == 0 || len(chain[0].IssuingCertificateURL) == 0 {
 		return nil

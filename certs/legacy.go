@@ -13,14 +13,14 @@ var errFIPS = errors.New("FIPS mode does not allow legacy algorithms or expired 
 // legacyException describes [Options].Legacy in [Status].Exceptions.
 const legacyException = "legacy algorithms and certificates"
 
-func checkFIPS(exceptions bool) error {
-	if exceptions && fips140.Enabled() {
+func checkFIPS(hasInsecureOptions bool) error {
+	if hasInsecureOptions && fips140.Enabled() {
 		return errFIPS
 	}
 	return nil
 }
 
-// rsaKeyExchangeSuites are the legacy suites with RSA key exchange, in which the server signs nothing.
+// rsaKeyExchangeSuites returns the cipher suites for a client that [needsSHA1]. With RSA key exchange, the server need not sign anything.
 func rsaKeyExchangeSuites() []uint16 {
 	return []uint16{
 		tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_GCM_SHA384,

@@ -30,7 +30,7 @@ type Options struct {
 	ClientCAFile  string // PEM; required for Request and Require
 	ClientCRLFile string // PEM or DER, one list or several, each signed by a CA of ClientCAFile
 
-	// Identity is the field of client certificates that session tickets have to keep.
+	// Identity is the certificate field that names a client. Session tickets store its value, so that it is known after a resumption.
 	Identity Identity
 
 	// ExpiryGrace is how long a client certificate is still accepted after it, or a CA in its chain, has expired.
@@ -38,16 +38,17 @@ type Options struct {
 
 	// Legacy accepts what OpenSSL accepts and crypto/tls rejects:
 	//   - cipher suites with CBC and SHA-256 or with RSA key exchange, unless CipherSuites is set
-	//   - client certificates that name their issuer in another string type, have only a hardware name in a critical subject alternative
-	//     name, are signed with SHA-1, or have a negative serial number (which needs GODEBUG=x509negativeserial=1)
+	//   - client certificates that are signed with SHA-1, or have a negative serial number (needs GODEBUG=x509negativeserial=1)
+	//   - client certificates whose issuer name has another ASN.1 string type than in the CA's certificate
+	//   - client certificates with only a hardware name in a critical subject alternative name
 	Legacy bool
 
 	// NoTickets turns session tickets off, and with them all resumption.
 	NoTickets bool
 
-	// TicketKeysFile contains up to four secrets of 32 bytes, one per line in base64. Ticket keys are derived from them instead of being
-	// taken from Tickets, so that sessions resume with every store that has the file and the same rules for client certificates, including
-	// those of other processes. The first secret encrypts tickets, all decrypt them. Open creates the file if it does not exist.
+	// TicketKeysFile lets sessions resume across stores and processes that share the file and have the same rules for client certificates.
+	// It contains up to four secrets of 32 bytes, one per line in base64. The ticket keys are derived from them instead of being taken from
+	// [Tickets]. The first secret encrypts tickets, and all decrypt them. Open creates the file if it does not exist.
 	TicketKeysFile string
 
 	// Files caches the parsed ClientCAFile and ClientCRLFile. It may be nil.

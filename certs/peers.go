@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// errNegativeSerial copies the error of crypto/x509 that GODEBUG=x509negativeserial=1 turns off. That setting applies to the whole process,
-// so a store without Legacy has to reject negative serial numbers itself.
+// errNegativeSerial has the text with which crypto/x509 rejects a negative serial number. The Legacy option accepts such numbers, and needs
+// GODEBUG=x509negativeserial=1 for that. This turns Go's check off for the whole process, so checkSerials repeats it where Legacy is off.
 var errNegativeSerial = errors.New("x509: negative serial number")
 
 // clientRule verifies client certificates beyond what crypto/tls does.
 type clientRule struct {
-	legacy   bool
+	legacy   bool           // The Legacy option is set.
 	verifier *verifier      // nil: crypto/tls verifies
 	revoked  *revocations   // nil without a CRL file
 	keys     map[keyID]bool // The keys of the client CAs.
@@ -53,7 +53,6 @@ func (r *clientRule) grace() time.Duration {
 	return r.verifier.grace
 }
 
-// checkSerials rejects negative serial numbers, unless legacy is set.
 func checkSerials(certs []*x509.Certificate, legacy bool) error {
 	for _, cert := range certs {
 		if !legacy && cert.SerialNumber.Sign() < 0 {

@@ -35,8 +35,8 @@ func newReloader[M any](name string, log *slog.Logger, files []string, load func
 	return r, nil
 }
 
-// run polls the files until ctx ends. afterPoll may be nil. Invalid files are only reported after a retry, because copying may take a
-// while, and a key is often written after its certificate.
+// run polls the files until ctx ends. afterPoll may be nil. It reports invalid files only if a retry fails too, because they may be in the
+// middle of an update: a key is often written after its certificate.
 func (r *reloader[M]) run(ctx context.Context, afterPoll func(now time.Time)) {
 	r.watcher.Run(ctx, watch.Options{Load: r.reload, Report: r.report, Tick: afterPoll, Settle: true, Interval: r.pollInterval})
 }
@@ -85,7 +85,6 @@ func (r *reloader[M]) failure() error {
 	return r.loadErr
 }
 
-// fillStatus sets the fields of the status that the reloader knows.
 func (r *reloader[M]) fillStatus(s *Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -30,7 +30,7 @@ const (
 // another host may be ahead. With synchronised clocks a ticket is valid for 24 to 36 hours.
 type secrets [][]byte
 
-// at implements [ticketKeys].
+// at implements [ticketKeys]. It returns the keys for this time, the encrypting key first, and a generation that changes with the keys.
 func (s secrets) at(now time.Time) ([][32]byte, uint64) {
 	current := now.Unix() / int64(defaultRotation/time.Second)
 	var keys [][32]byte

@@ -15,12 +15,15 @@ import (
 // compactTickets makes the session tickets of clients with certificates small. crypto/tls puts the certificate and all its CAs into a
 // ticket, which makes 4 to 5 KB with RSA-4096. Many devices accept no more than 1.5 KB.
 //
-// A compact ticket has an entry in SessionState.Extra instead. For a configured client CA, the entry has the CA's hash, so the ticket only
-// works while that CA is configured. For any other certificate, it has a summary of what a resumption checks: subject, serial number and
-// dates. No signature is needed, because nobody else can create a ticket. An [Identity] from another field gets a second entry. On
-// resumption, placeholder certificates are built from the summaries for crypto/tls.
+// A compact ticket replaces the certificates with one entry in SessionState.Extra:
 //
-// The cipher suite also moves into the entry. So an earlier version of mqedge finds no suite in a compact ticket, and does a full
+//   - A configured client CA is stored as its hash, so the ticket works only while that CA is configured.
+//   - Any other certificate is stored as a summary of what a resumption checks: subject, serial number and dates. No signature is needed,
+//     because nobody else can create a ticket. On resumption, crypto/tls gets a placeholder certificate that is built from the summary.
+//
+// If the client's [Identity] is not part of the summary, as with a SAN, a second entry stores it.
+//
+// The cipher suite also moves into the first entry. An earlier version of mqedge then finds no suite in a compact ticket, and does a full
 // handshake. This version still accepts the tickets of earlier versions.
 type compactTickets struct {
 	config   *tls.Config                  // has the ticket keys

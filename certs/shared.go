@@ -7,11 +7,14 @@ import (
 	"time"
 )
 
-// maxShared is how many secrets of one period are used. A period has several only if edges created them at the same time, or while they
-// were disconnected.
+// A client can resume its TLS session at another edge (mqedge instance) only if both edges have the same session ticket keys. So the edges
+// share a secret for each 12-hour period, and derive that period's keys from it.
+
+// maxShared is the maximum number of secrets that are used for one period. Normally there is one. There are more if several edges have each
+// created a secret before hearing of the others.
 const maxShared = 4
 
-// SharedSecret is a secret that edges exchange by gossip. They all derive the same session ticket keys for one period from it.
+// SharedSecret is the secret of one period. Edges exchange it by gossip.
 type SharedSecret struct {
 	Period int64 // see TicketPeriod
 	Value  [32]byte
@@ -19,8 +22,8 @@ type SharedSecret struct {
 
 // SharedSecrets are the secrets that this process currently shares with others. The zero value is ready to use.
 //
-// No keys for other periods can be derived from a secret. When all processes have deleted it, tickets of its period cannot be decrypted any
-// more, except with a key that an upgrade has passed on; see [Tickets.Restore].
+// A secret reveals nothing about the keys of other periods. Once all processes have deleted a secret, the tickets of its period cannot be
+// decrypted, unless an upgrade has handed over a key derived from it; see [Tickets.Restore].
 type SharedSecrets struct {
 	current atomic.Pointer[[]SharedSecret]
 }
@@ -34,7 +37,7 @@ func PeriodStart(period int64) time.Time {
 }
 
 // Set replaces the secrets. If there are several for one period, the first encrypts tickets and the first four decrypt them, so all
-// processes should have them in the same order. Running stores use them within a second.
+// processes should have them in the same order. Each running [Store] applies them within a second.
 func (s *SharedSecrets) Set(secrets []SharedSecret) {
 	if previous := s.current.Load(); previous != nil && slices.Equal(*previous, secrets) {
 		return

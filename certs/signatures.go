@@ -24,8 +24,8 @@ func indexOfDamaged(certs []*x509.Certificate) int {
 	return -1
 }
 
-// claimsIssuer reports whether cert names ca as its issuer, by name and key identifier. The name alone is not enough, because a CA keeps it
-// when it gets a new key. A certificate without that identifier can only be matched with itself.
+// claimsIssuer reports whether cert names ca as its issuer, by name and key identifier. Both are needed, because a CA keeps its
+// name when it gets a new key. Without a key identifier, only a self-signed certificate matches, with itself as ca.
 func claimsIssuer(cert, ca *x509.Certificate) bool {
 	if !bytes.Equal(cert.RawIssuer, ca.RawSubject) {
 		return false

@@ -140,7 +140,7 @@ func (s *Store) refreshTicketKeys(now time.Time) {
 type material struct {
 	config                  *tls.Config
 	rsaKeyExchange          *tls.Config // Replaces config for clients that accept only SHA-1 signatures. May be nil.
-	ticketRule              []byte      // The client_auth mode and the CAs. Ticket keys are derived with it; see bindKeys.
+	ticketRule              []byte      // The client_auth mode and the CAs. It is mixed into the ticket keys, so a change voids old tickets.
 	clients                 *clientRule // nil without client CAs
 	tickets                 ticketKeys
 	generation              uint64 // The generation of the ticket keys in config.
@@ -279,8 +279,8 @@ func (m *material) loadClientRule(o Options) error {
 	return nil
 }
 
-// missingCRL returns the name of a CA that is still trusted, but has lost the non-empty CRL that it has in previous. No other check notices
-// a file that was truncated between two lists, or assembled without one of them.
+// missingCRL returns the name of a CA that is still trusted, and that had a non-empty CRL in previous but has no CRL in m. This catches a
+// CRL file that was truncated between two CRLs, or assembled without one of them. Such a file passes all other checks.
 func (m *material) missingCRL(previous *material) (issuer string, lost bool) {
 	for _, old := range previous.crls {
 		sameIssuer := func(l CRLStatus) bool { return l.signer == old.signer }

@@ -20,8 +20,9 @@ const (
 // The newest key encrypts tickets; it and the two before it decrypt them. With the default rotation of 12 hours a ticket is valid for at
 // least 24 hours, and no key is kept for more than 36. The keys are only in memory.
 //
-// With [SharedSecrets], it also derives shared keys, which are the same for the listeners of this name on all edges. A shared key encrypts
-// if there is one for the current period. Otherwise the listener's own random key does. The own keys always decrypt.
+// Those keys are random, and are called the listener's own keys. With [SharedSecrets], Tickets also derives shared keys, which are the same
+// on all mqedge instances that have a listener of this name. If there is a shared key for the current [TicketPeriod], it encrypts instead
+// of the newest own key. The own keys always decrypt.
 type Tickets struct {
 	interval time.Duration
 	listener string
@@ -37,7 +38,7 @@ type Tickets struct {
 	allKeys [][32]byte      // own and shared keys, the encrypting key first
 }
 
-// NewTickets returns keys that are rotated at this interval; zero means 12 hours. Running stores rotate them.
+// NewTickets returns keys that are rotated at this interval; zero means 12 hours. [Store.Run] drives the rotation.
 func NewTickets(every time.Duration) *Tickets {
 	if every <= 0 {
 		every = defaultRotation
@@ -70,8 +71,8 @@ func (t *Tickets) Keys() TicketKeys {
 	return out
 }
 
-// Restore replaces the own keys with the first three valid keys of another process. Call it before the keys are used. Any shared key among
-// the three becomes an own key, and so stays in use until it is rotated out, even if its secret is removed.
+// Restore replaces the listener's own keys with the first three valid keys of another process. Call it before the keys are used. A shared
+// key among the three is treated like the others: it stays in use until it is rotated out, even if its secret is removed.
 func (t *Tickets) Restore(k TicketKeys) {
 	var keys [][32]byte
 	for _, key := range k.Keys {

@@ -10,6 +10,8 @@ import (
 	"github.com/mqedge/mqedge/internal/shellword"
 )
 
+// OpenSSL accepts some keys and signatures that Go does not. This file recognises them, so that the error can name the cause and a remedy.
+
 // Object identifiers in DER.
 const (
 	oidPrimeField = "\x06\x07\x2a\x86\x48\xce\x3d\x01\x01"         // 1.2.840.10045.1.1, which explicit curve parameters contain

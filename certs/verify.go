@@ -19,7 +19,7 @@ import (
 	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
-// maxPresented limits the length of a peer's chain to which exceptions apply, because each certificate is compared with all others.
+// maxPresented is the longest chain that a [verifier] relaxes. Relaxing compares each certificate with all others.
 const maxPresented = 10
 
 // verifier verifies the certificates of peers where crypto/tls is too strict. It accepts what crypto/x509 accepts, the harmless
@@ -95,8 +95,9 @@ func (v *verifier) chains(presented []*x509.Certificate, roots *x509.CertPool, n
 	return presented[0].Verify(options)
 }
 
-// normalize returns copies whose names are canonical, and whose subject alternative name may be critical even if it holds only kinds of
-// names that crypto/x509 ignores, such as the hardware name of IEEE 802.1AR. The bytes that signatures cover do not change.
+// normalize returns copies with canonical subject and issuer names. It also marks a critical subject alternative name as handled.
+// crypto/x509 would reject that extension if it has only unknown kinds of names, such as the hardware name of IEEE 802.1AR. The bytes that
+// signatures cover do not change.
 func normalize(certs []*x509.Certificate) []*x509.Certificate {
 	copies := make([]*x509.Certificate, len(certs))
 	for i, cert := range certs {
