@@ -10,7 +10,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 )
 
-// maxChallenges limits the challenges that are kept for one source. A certificate has at most 100 names.
+// maxChallenges limits the length of each list in Answers.sources. A certificate has at most 100 names.
 const maxChallenges = 200
 
 // Challenge is a pending ACME challenge with its answer. The answer is not secret.

@@ -19,12 +19,12 @@ const (
 	orderTimeout     = 5 * time.Minute
 )
 
-// Peers coordinates orders with the other edges, by gossip. Without gossip, every claim succeeds at once.
+// Peers coordinates certificate orders with the other edges (mqedge processes), by gossip. Without gossip, every claim succeeds at once.
 type Peers interface {
 	// Claim asks for the exclusive right to order a certificate. ok is false while another edge has it. Claim first passes the other edges'
 	// certificates to [Certificate.Accept]. The right ends with release, or after some minutes.
 	Claim(ctx context.Context, id string) (release func(), ok bool)
-	// Answer sends the other edges all pending challenges of the certificate.
+	// Answer sends the other edges all pending challenges of the certificate, so that any edge can respond to the CA.
 	Answer(id string, challenges []Challenge) error
 	// Series returns the recent orders of the certificate, as any edge has last shared them.
 	Series(id string) Series
@@ -50,7 +50,7 @@ type Certificate struct {
 	caRetryAt        time.Time // The end of the CA's Retry-After.
 	ownSeries        Series    // The recent orders, as this process last saved them.
 	retryRequestedAt time.Time // The time of New, or of the last Retry.
-	loggedPauseEnd   time.Time // So that each postponed order is logged once.
+	loggedPauseEnd   time.Time // The end of the last pause between orders that was logged.
 
 	mu             sync.Mutex
 	current        *bundle // The content of the file, or nil.

@@ -13,8 +13,8 @@
 //
 // # Several edges
 //
-// Only one edge orders at a time, but the CA may connect to any edge, so every edge must be able to answer the CA's challenges. The edges
-// share what they need in either or both of these ways:
+// Several edges (mqedge instances) may serve one host name. Only one of them orders at a time. But the CA may connect to any edge, so every
+// edge must be able to answer the CA's challenges. The edges share what they need in either or both of these ways:
 //
 //   - They have a common state directory. The edge that gets the lock on a file there orders, and the kernel releases the lock if that
 //     process dies. The other edges read the answers to the challenges from the directory, and later the certificate.

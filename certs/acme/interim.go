@@ -9,8 +9,10 @@ import (
 	"time"
 )
 
-// Interim returns the file of a certificate that can serve until [Options.File] exists, or "". That is an unexpired certificate from
-// earlier settings that covers some of the names. Without it, adding a name would lock all clients out for as long as the order fails.
+// Interim returns the file of an older certificate to use until [Options.File] exists, or "" if none is needed or suitable.
+//
+// A change of the settings, such as an added name, needs a new certificate. All clients would be locked out until its order succeeds. So
+// Interim looks in the state directory for an unexpired certificate that covers some of the names.
 func (o Options) Interim() (file string) {
 	if _, err := os.Stat(o.File()); err == nil {
 		return ""

@@ -33,8 +33,8 @@ const (
 	RSA4096  KeyType = "rsa_4096"
 )
 
-// ID identifies the certificate on all edges. It changes with the names, the CA and the type of the key, so that a certificate for other
-// settings is never taken for this one.
+// ID identifies the certificate on all mqedge hosts. It depends on the names, the CA and the key type, so that a certificate that was
+// issued for other settings is never reused.
 func (o Options) ID() string {
 	names := slices.Sorted(slices.Values(o.Names))
 	sum := sha256.Sum256([]byte(strings.Join(append([]string{o.Directory, string(o.KeyType)}, names...), "\n")))

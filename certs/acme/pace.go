@@ -7,19 +7,21 @@ import (
 	"time"
 )
 
+// A CA limits how often a certificate may be ordered. This file spaces out the orders of all edges (mqedge instances) that share the
+// certificate. Orders that follow each other closely form a [Series].
+
 const (
 	// No more than burstOrders are placed within burstTime of the first order of a series.
 	burstOrders = 3
 	burstTime   = time.Minute
 
-	// A series whose last order is more than maxClockAhead in the future is ignored. It would stop renewals until the clock has caught up.
+	// A series whose last order is more than maxClockAhead in the future is ignored. Otherwise a wrong clock could block renewals.
 	maxClockAhead = 10 * time.Minute
 )
 
 var errTooManyOrders = errors.New("the CA has not accepted or completed any of three orders within a minute")
 
-// Series describes the recent orders of a certificate, by all edges. The pause before the next order grows with Count, to stay within the
-// CA's rate limits. The zero value means that there were no orders.
+// Series describes the recent orders of a certificate. The pause before the next order grows with Count. The zero value means no orders.
 type Series struct {
 	Count  int       `json:"count"`
 	First  time.Time `json:"first"`
@@ -98,8 +100,8 @@ func (c *Certificate) nextOrder(current *bundle) time.Time {
 	return s.next(expires, operatorWaits)
 }
 
-// countRepeat counts an order that acmez repeats by itself, with another challenge or after a server error, and enforces burstOrders.
-// After burstTime, repeats are no longer counted, so that each attempt can try all challenges.
+// countRepeat counts an order that the ACME library repeats by itself, with another challenge type or after a server error. It enforces
+// burstOrders. After burstTime, repeats are no longer counted, so that each attempt can try all challenge types.
 func (c *Certificate) countRepeat() error {
 	now := time.Now()
 	switch {

@@ -7,13 +7,13 @@ import (
 
 var errReplacementRejected = errors.New("the CA has rejected an order with the field replaces")
 
-// repeatCounter is an HTTP transport that limits the orders which acmez repeats by itself. It calls count before each newOrder request
-// except the first, and does not send the request if count fails.
+// repeatCounter is an HTTP transport that limits repeated certificate orders. The ACME library, acmez, orders again by itself after some
+// failures, and such repeats must count against mqedge's limit on orders too.
 type repeatCounter struct {
 	http.RoundTripper
 	newOrderURL string
-	count       func() error
-	replaces    bool // The order names the certificate that it replaces (the field "replaces", RFC 9773).
+	count       func() error // Called before each repeat. If it fails, the repeat is not sent.
+	replaces    bool         // The order names the certificate that it replaces (the field "replaces", RFC 9773).
 
 	nextIsRepeat bool
 	status       int // The status of the response to the last order, or 0 if there was none.
@@ -32,7 +32,7 @@ func (p *repeatCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err == nil {
 		p.status = response.StatusCode
 	}
-	p.nextIsRepeat = p.status != http.StatusBadRequest // After a stale nonce (400), acmez resends the same order.
+	p.nextIsRepeat = p.status != http.StatusBadRequest // Resending after a stale nonce (400) is not a new order.
 	return response, err
 }
 
@@ -48,7 +48,7 @@ func (p *repeatCounter) admit() error {
 }
 
 // replacementRejected reports whether "replaces" may be why the last order has failed. CAs do not agree on an error for that:
-// Pebble reports an unknown certificate as an internal error. A CA that is unreachable or busy has not judged the order.
+// the test CA Pebble reports an unknown certificate as an internal error. So any error counts, unless the CA was unreachable or busy.
 func (p *repeatCounter) replacementRejected() bool {
 	switch p.status {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:

@@ -50,8 +50,8 @@ func writeAtomically(file string, data []byte) error {
 	return nil
 }
 
-// followAnswers watches the file of pending challenges until ctx ends, so that this edge can answer them for any edge that orders in the
-// same state directory.
+// followAnswers watches the file of pending ACME challenges until ctx ends. Several edges (mqedge instances) may share a state directory.
+// One of them orders the certificate and writes the file, but the CA's validation request may reach any of them.
 func (c *Certificate) followAnswers(ctx context.Context) {
 	file := c.options.path(".answers")
 	defer c.answers.set("file "+file, nil)
@@ -69,8 +69,8 @@ func (c *Certificate) followAnswers(ctx context.Context) {
 	}})
 }
 
-// readAnswers returns the challenges in a file. A missing or invalid file gives none and no error: the order then fails, and is reported
-// and repeated. An error means that reading again may succeed.
+// readAnswers returns the challenges in a file. It returns an error only if reading again may help. A missing or invalid file counts as
+// empty, because the order will then fail, which is reported and retried.
 func readAnswers(file string) (challenges []Challenge, err error) {
 	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && info.Size() <= maxAnswersFileSize {
 		data, err := os.ReadFile(file)

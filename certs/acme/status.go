@@ -16,7 +16,7 @@ type Status struct {
 	State     string    `json:"state"`
 	Expires   time.Time `json:"expires,omitzero"`
 	RenewAt   time.Time `json:"renew_at,omitzero"`
-	Ordering  bool      `json:"ordering"` // This edge is ordering right now.
+	Ordering  bool      `json:"ordering"` // This mqedge instance is ordering right now.
 	Orders    uint64    `json:"orders_total"`
 	Failures  uint64    `json:"failures_total"`
 
@@ -25,7 +25,7 @@ type Status struct {
 	NextTry    time.Time `json:"next_try,omitzero"`
 }
 
-// Status returns the current status. Its Error is also cleared when another edge obtains the certificate.
+// Status returns the current status. Its Error is also cleared when another mqedge instance obtains the certificate.
 func (c *Certificate) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
