@@ -74,7 +74,6 @@ var program = sync.OnceValues(func() ([]byte, error) {
 	return os.ReadFile(file)
 })
 
-// install writes Pebble to a file.
 func install(t testing.TB, file string) {
 	content := must.Value(program())(t)
 	// A process that another test forks now would inherit the open file, and the kernel does not run a file that is open for writing.
