@@ -11,9 +11,9 @@ import (
 // minKeyBits is the size of the smallest key that crypto/rsa accepts.
 const minKeyBits = 1024
 
-// key is an RSA key that libcrypto has a copy of. Its methods may be called concurrently.
+// key is an RSA key that signs with OpenSSL's libcrypto, which is faster than Go. Its methods may be called concurrently.
 //
-// It does not embed the rsa.PrivateKey, so that no method that Go adds later can bypass the library.
+// The rsa.PrivateKey is not embedded, because key would then inherit any signing method that Go adds later, and bypass libcrypto.
 type key struct {
 	private *rsa.PrivateKey
 	sign    signFunc
@@ -24,7 +24,7 @@ type key struct {
 // Public implements crypto.Signer.
 func (k *key) Public() crypto.PublicKey { return k.private.Public() }
 
-// Sign implements crypto.Signer. Go computes what libcrypto refuses, such as SHA-1 signatures for old devices on some distributions.
+// Sign implements crypto.Signer. It falls back to Go if libcrypto fails. For example, some distributions disable SHA-1 in libcrypto.
 func (k *key) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
 	signature, err := k.sign(digest, opts)
 	if err == nil {
@@ -34,8 +34,8 @@ func (k *key) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byt
 	return k.private.Sign(rand, digest, opts)
 }
 
-// Decrypt implements crypto.Decrypter for the RSA key exchange of old devices. It stays in Go, which hides invalid padding from the client
-// in constant time (RFC 5246 section 7.4.7.1). libcrypto before 3.2 reports it as an error.
+// Decrypt implements crypto.Decrypter for the RSA key exchange of old devices. It always uses Go, because invalid padding must be hidden
+// from the client, in constant time (RFC 5246 section 7.4.7.1). libcrypto before 3.2 reports invalid padding as an error.
 func (k *key) Decrypt(rand io.Reader, ciphertext []byte, opts crypto.DecrypterOpts) ([]byte, error) {
 	return k.private.Decrypt(rand, ciphertext, opts)
 }
