@@ -2,11 +2,11 @@ package exhook
 
 import "time"
 
-// baseline estimates how long a provider (hook server) needs for each hook when no call queues there. The estimate is shortest plus
-// accepted. The provider's concurrency [limit] treats any time beyond that as queueing delay.
+// baseline estimates the response time of a provider (hook server) that has no queue of calls. The provider's concurrency [limit] treats
+// any time beyond the baseline as queueing delay. The baseline of hook h is shortest[h] + accepted[h].
 type baseline struct {
 	shortest    [hookSlots]time.Duration // The shortest response time so far; 0 before the first response.
-	accepted    [hookSlots]time.Duration // A slowdown that is not caused by queueing; see accept.
+	accepted    [hookSlots]time.Duration // A lasting slowdown that the limit has accepted as normal; see [limit.acceptDelay].
 	latestDelay time.Duration            // By how much the latest call exceeded the baseline.
 }
 
@@ -14,9 +14,9 @@ type baseline struct {
 func (b *baseline) delayOf(s sample) time.Duration {
 	shortest, accepted := &b.shortest[s.hook], &b.accepted[s.hook]
 	switch {
-	case s.expired: // Its real duration is unknown, so it must not change the baseline.
+	case s.expired: // The call timed out. Its real duration is unknown, so it must not change the baseline.
 		b.latestDelay = s.took - *shortest - *accepted
-	case *shortest == 0: // This first call of the hook has probably been delayed as much as the previous call.
+	case *shortest == 0: // The hook's first call. Assume that it has queued as long as the previous call of any hook.
 		*shortest = max(s.took-b.latestDelay, 1)
 	default: // A call that is faster than the baseline lowers it to the call's duration.
 		usual := min(*shortest+*accepted, s.took)

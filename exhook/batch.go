@@ -10,8 +10,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// After an upgrade, the old process passes its notifications (early-acknowledged hook calls) to the new process, except those in flight.
-// The new process sends nothing for an MQTT client while the old process still has a notification of that client, so they stay in order.
+// A notification is a hook call that mqedge has acknowledged to EMQX, but has yet to deliver. In an upgrade, the previous process passes
+// its notifications to the next process in batches, except those in flight.
+//
+// The notifications about one MQTT client must stay in order. So the next process holds back a client's notifications while the previous
+// process still has any for that client.
 
 // PassedNotifications is one batch for the next process. Fields may only be added, because that process may be another version.
 type PassedNotifications struct {
@@ -85,8 +88,8 @@ func (ns *notificationQueue) addBatch(batch PassedNotifications, pending map[bal
 	ns.merge(batch)
 }
 
-// merge adds a batch to the queues, ordered by time of acknowledgement. EMQX has several connections, so both processes may have
-// acknowledged a client's notifications alternately. The limits of the queue do not apply: nothing may be dropped.
+// merge inserts a batch into the clients' queues, in the order of acknowledgement. Appending is not enough: EMQX may have had connections
+// to both processes at once, so their notifications can interleave. The queue's limits do not apply, because nothing may be dropped.
 func (ns *notificationQueue) merge(batch PassedNotifications) {
 	headers := make([]*grpcrelay.Header, len(batch.Headers))
 	for i, h := range batch.Headers {

@@ -26,7 +26,7 @@ type dispatcher struct {
 	calls           int // in progress
 	waiting         [priorities]callQueue
 	lastShareGroup  priority // The round-robin position of sendShares.
-	longLogins      bool     // The cached result of hasLongLogins.
+	longLogins      bool     // A CONNACK waits for several hooks besides authentication; see hasLongLogins.
 	lateLogins      lateLogins
 	freeCalls       []*call
 	endedCalls      []*call // They move to freeCalls in EndTurn.
@@ -41,11 +41,11 @@ type call struct {
 	method        hook.Method // zero: not a hook
 	attempts      [2]attempt
 	sends         sends
-	hedgeAfter    time.Duration // The delay until a second provider gets the call too; 0: never.
+	hedgeAfter    time.Duration // The delay until the call is hedged; 0: never.
 	winnerTook    time.Duration // The duration of the attempt that succeeded.
 	awaitsRecheck bool          // It is queued until a provider has answered OnProviderLoaded again; see recheck.go.
-	exhausted     bool          // It has no retry left, and fails unless the recheck finds an outage.
-	hedged        bool          // A second provider has got the call too.
+	exhausted     bool          // It has no retry left, and fails unless the recheck shows that the provider is unreachable.
+	hedged        bool          // The call was slow, and has also been sent to a second provider.
 	timedOut      bool          // Hooks.Timeout has expired, before the client's own deadline.
 	won           bool          // one attempt succeeded
 	code          codes.Code    // With text, the status of the latest failure. OK if there was none.
@@ -55,7 +55,7 @@ type call struct {
 
 	truncated []byte // The beginning of a request that was too large to keep, or nil.
 
-	mayBeLong bool      // Its path is not that of a hook, so it may be a stream.
+	mayBeLong bool      // It is not a hook, so it may be a long-lived stream.
 	long      *longCall // Its entry in [Upstream.LongCalls], or nil.
 
 	queued     bool
@@ -81,7 +81,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	d.providers.pacer.RequestTick()
 	c := d.newCall(rpc)
 	d.calls++
-	if !rpc.Buffered() { // An ordinary gRPC call. Only hooks are buffered.
+	if !rpc.Buffered() { // An ordinary gRPC call, whose request is streamed. A hook's request is read completely first.
 		c.class, c.priority, c.path = general, priorityGeneral, rpc.Method()
 		_, isHook := hook.ParseMethod(c.path)
 		c.mayBeLong = !isHook
@@ -298,7 +298,7 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	if c.queued {
 		d.waiting[c.priority].remove(c)
 	}
-	// For hooks, fail switches the queue instead, because an expired hook may end with OK from Hooks.OnFailure.
+	// An expiry after queueing indicates overload. For hooks, d.fail handles this, because Hooks.OnFailure may turn an expiry into OK.
 	if c.wasQueued && c.hook == hook.None && c.ranOutOfTime(e) {
 		d.waiting[c.priority].switchToNewestFirst()
 		d.stats.expiredOthers.Add(1)
@@ -310,7 +310,7 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	d.endedCalls = append(d.endedCalls, c)
 }
 
-// EndTurn implements grpcrelay.Handler. At the end of each turn of the loop, it sends queued calls and recycles those that have ended.
+// EndTurn implements grpcrelay.Handler. After each iteration of the event loop, it sends queued calls and recycles those that have ended.
 func (d *dispatcher) EndTurn() {
 	if d.providers.woken {
 		d.sendWaiting(false)

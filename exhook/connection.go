@@ -15,8 +15,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Each provider (gRPC server) has one current HTTP/2 connection. This file dials it, reports the result to the balancer's pool through a
-// lease, and reconnects with backoff. Ending a lease with balancer.Broken does not affect the endpoint's health.
+// This file keeps one HTTP/2 connection open to each provider (hook server), and reconnects with backoff. Each dial takes a lease from the
+// balancer's pool, and the lease's outcome tells the pool about the provider's health. Despite its name, balancer.Broken is the neutral
+// outcome: it ends a lease without counting as a failure.
 
 // dialRequest asks [Upstream.Run] to dial a provider, because the event loop must not block.
 type dialRequest struct {
@@ -64,7 +65,7 @@ func (s *providerSet) close() {
 	}
 }
 
-// connect asks Run for a connection. If too many are requested at once, the next tick asks again.
+// connect asks [Upstream.Run] to dial the provider. If the channel of requests is full, the next tick asks again.
 func (s *providerSet) connect(p *provider) {
 	if p.dialling || s.stopping {
 		return
@@ -78,8 +79,8 @@ func (s *providerSet) connect(p *provider) {
 	}
 }
 
-// maxUrgentBackoff caps the backoff for a provider that no other can replace. It is short enough that such a provider gets calls within
-// a second of its return, although retries happen only at ticks.
+// maxUrgentBackoff caps the backoff for a provider that no other can replace. Such a provider should get calls within a second of its
+// return. The value is well below a second, because each retry also waits for the next tick.
 const maxUrgentBackoff = 400 * time.Millisecond
 
 // shortenBackoff applies maxUrgentBackoff to the provider's next dial and to its retries of OnProviderLoaded.
@@ -162,7 +163,7 @@ func (s *providerSet) connected(p *provider) {
 	p.ready, p.readyChangedAt, p.err = true, time.Now(), nil
 	p.lease.Established(p.dialTime)
 	p.lease.Done(balancer.Broken) // ends the lease; Established has reported the success
-	if !p.renewing {              // nginx ends a connection every 1,000 calls, which is not worth a log line
+	if !p.renewing {              // A reconnect after GOAWAY is not logged: nginx sends GOAWAY every 1,000 calls.
 		s.log.add(slog.LevelInfo, "connected to a hook server", "endpoint", p.addr)
 	}
 	p.renewing = false
@@ -187,7 +188,7 @@ func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
 		p.lease.DoneError(balancer.ConnectFailed, err)
 	case !graceful:
 		if lease, takeErr := s.pool.Take(p.id); takeErr == nil {
-			lease.DoneError(balancer.Unserved, err) // Not an ejection: one call may be the cause. If the provider is gone, the next dial fails.
+			lease.DoneError(balancer.Unserved, err) // No ejection, because a single call may have broken the connection.
 		}
 	}
 	if graceful {

@@ -35,10 +35,10 @@
 //
 // # Overload
 //
-// Each provider has an automatic limit on its calls in flight (limit.go). The limit is enforced only once most of the provider's
-// authentications, authorizations and message.publish calls expire, because a provider that is merely slow does no harm. The limit is then
-// the number of calls that the provider can answer in about 250 ms more than the work itself takes. For example, a provider that needs 50
-// ms for a call is limited so that a call takes at most about 300 ms. The limit is lifted when it has held back no call for 5 s.
+// Each provider has an automatic limit on its calls in flight (limit.go). A provider that is merely slow is not limited. The limit starts
+// when most of its authentications, authorizations and message.publish calls miss their deadlines (expire). It is set so that a call waits
+// at most about 250 ms inside the provider. For example, if the work takes 50 ms, a call takes at most about 300 ms. The limit is lifted
+// when it has held back no call for 5 s.
 //
 // Calls that exceed the automatic limit or the endpoint's max_connections wait in queues (priority.go). The queues are served in the order
 // of this table. Each queue also has a guaranteed share of a provider's limit, so that a full queue cannot starve the queues below it
@@ -58,13 +58,13 @@
 // has expired has either been refused, or its device is about to give up. Its next call waits in late_logins, so that the call takes no
 // capacity from logins that can still succeed.
 //
-// The queue session moves to the top if the providers register two or more of client.connect, session.created, client.connected and
+// The session queue is served first if the providers register two or more of client.connect, session.created, client.connected and
 // client.connack. Each of these calls that expires delays the CONNACK by a whole timeout. With several such delays, the device would give
 // up on a login that the providers have already authenticated.
 //
-// A hedge sends a slow authentication or authorization to a second provider (hedge.go). The second provider must have spare capacity, and
-// must usually need less than two thirds of the time for which the call has already waited. Otherwise a hook that is slow at all providers
-// would double their work.
+// A slow authentication or authorization can also be sent to a second provider (hedge.go). That provider must have spare capacity, and its
+// usual response time must be below two thirds of the time that the call has already waited. Without this rule, a hook that is slow at all
+// providers would double their work.
 //
 // # Providers that fail
 //
@@ -72,7 +72,7 @@
 // time until ten calls have succeeded (trial.go).
 //
 // A provider that fails OnProviderLoaded is retried with exponential backoff up to 30 s (load.go). If no other provider can replace it,
-// the provider is asked about twice a second for each node, because calls are waiting for it (connection.go). UNIMPLEMENTED counts as such
+// each node's OnProviderLoaded is retried roughly twice a second, because calls are waiting (connection.go). UNIMPLEMENTED counts as such
 // a failure, and never as "this provider wants no hooks". A proxy responds with UNIMPLEMENTED while it has no route to the provider, and
 // skipping that provider could let clients in without a password check.
 package exhook

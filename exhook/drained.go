@@ -19,8 +19,8 @@ func (s *providerSet) syncDrains() {
 	}
 }
 
-// enable records the end of a drain. If the provider is unreachable, calls wait for it as if it had just disconnected. So its next dial
-// and its retries of OnProviderLoaded are due at once.
+// enable records the end of a drain. If the provider is not ready, gRPC calls are now queued for a limited time until it is. To keep that
+// wait short, enable cancels the backoffs for dialling the provider and for sending it OnProviderLoaded.
 func (p *provider) enable(now time.Time) {
 	p.enabledAt, p.dialAt, p.dialAttempts = now, now, 0
 	for i := range p.loads {

@@ -16,9 +16,11 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	d.providers.endCall(p, &c.requirements)
 	d.long.unlist(c)
 
-	// A call that no handler has processed is safe to repeat. grpcrelay cannot recognise two such cases. In the first, a provider that is
-	// stopping has cancelled the call, as grpcio does before a handler sees it. gRPC does not guarantee that, so Hooks.RetryCancelled can
-	// be turned off. In the second, the provider may lack the protocol version in which it got the call.
+	// A call is safe to repeat if the provider has not processed it. grpcrelay sets o.Unprocessed when it knows that, and two more cases
+	// are added here:
+	//   - The provider cancelled the call while shutting down. Python's grpcio does that to calls that it has not started. gRPC does not
+	//     guarantee it, so Hooks.RetryCancelled can be turned off.
+	//   - The provider may not implement the ExHook version in which the call was sent.
 	if o.Abandoned && c.hook != hook.None && d.rules.Hooks.RetryCancelled {
 		o.Unprocessed = true
 	}
@@ -36,7 +38,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	case rpc.Answered() || o.Cancelled || o.ResponseStarted:
 		// It is too late for this attempt to change what the client gets.
 	case res.kind == resultOK:
-		c.won, c.winnerTook = true, o.Took // If the call was hedged, classify needs these to judge the other attempt.
+		c.won, c.winnerTook = true, o.Took // If the call was hedged (sent to two providers), classify needs these for the other attempt.
 	default:
 		mayRetry := d.prepareRetry(c, p, &o, &res)
 		d.retryOrFail(c, res.kind, mayRetry, check)
@@ -82,9 +84,9 @@ func (d *dispatcher) prepareRetry(c *call, p *provider, o *grpcrelay.Outcome, re
 func (d *dispatcher) retryOrFail(c *call, kind resultKind, mayRetry bool, check versionCheck) {
 	switch {
 	case kind == resultRejected && d.rules.onFailure[c.hook] == hook.Deny:
-		// A rejection is an error status that blames the request. EMQX publishes a message after any error status, so the fallback "deny"
-		// (Hooks.OnFailure) replaces a rejection too, for any hook. The other fallbacks must not, because they could admit a client that
-		// the provider has rejected with UNAUTHENTICATED.
+		// A rejection is an error status that blames the request. It is normally passed on, because the configured fallback response
+		// (Hooks.OnFailure) could admit a client that the provider has rejected with UNAUTHENTICATED. The fallback "deny" is the exception,
+		// for every hook: given an error status, EMQX would still publish a message.
 		d.fail(c, c.code, c.text) // This responds with the fallback.
 	case c.rpc.InFlight() > 0:
 		c.rpc.Hold() // The call was hedged, and its other attempt may still succeed.

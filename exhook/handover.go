@@ -25,7 +25,8 @@ func (u *Upstream) State(ctx context.Context) []byte {
 	return content
 }
 
-// Restore applies a newer [Upstream.State] of the previous process, which kept serving after this process had got [Options].State.
+// Restore applies the latest [Upstream.State] of the previous process. That process keeps serving during an upgrade, so the state in
+// [Options].State may be out of date.
 func (u *Upstream) Restore(state []byte) {
 	if s, err := hook.ParseState(state); err == nil {
 		u.do(func() { u.applyState(s) })
@@ -52,8 +53,9 @@ func (u *Upstream) AddNotifications(batch PassedNotifications) {
 	u.do(func() { u.notifications.addBatch(batch, pending) })
 }
 
-// NodesOf returns the EMQX nodes that were sent their list of hooks on a connection, and have not called a hook since. The next process
-// must watch the connection: if such a node closes it, the node has not received the list. NodesOf must be called in the event loop.
+// NodesOf returns the EMQX nodes that were just sent their list of hooks on this connection, and have not called a hook since. If such a
+// node closes the connection, it has not received the list. The next process needs these nodes to detect that. NodesOf must be called in
+// the event loop.
 func (u *Upstream) NodesOf(client *grpcrelay.Client) (nodes []hook.Loaded) {
 	for _, n := range u.nodes.all {
 		if n.loadConn == client {
@@ -95,8 +97,8 @@ func (u *Upstream) WorkingProviders(ctx context.Context) []string {
 	return working
 }
 
-// AwaitProviders waits until this process can serve calls as well as the previous one. working is that process's WorkingProviders. Each of
-// them that is still an endpoint must take calls, and so must at least one provider. It returns false if ctx ends first.
+// AwaitProviders waits until the providers that worked in the previous process take calls in this process too. working is the result of
+// WorkingProviders in that process. If all of them have been removed, any one provider is enough. It returns false if ctx ends first.
 func (u *Upstream) AwaitProviders(ctx context.Context, working []string) bool {
 	awaited := func(p *provider) bool { return !u.takesCalls(p) && slices.Contains(working, p.addr) }
 	return len(working) == 0 || u.await(ctx, func() bool {
@@ -104,8 +106,8 @@ func (u *Upstream) AwaitProviders(ctx context.Context, working []string) bool {
 	})
 }
 
-// takesCalls reports whether a provider is connected, and has responded to OnProviderLoaded of every node. UNIMPLEMENTED counts, because
-// the provider may be there only for the nodes of another version, or for another service.
+// takesCalls reports whether a provider is connected, and has responded to OnProviderLoaded of every node. UNIMPLEMENTED counts as a
+// response, because the provider may serve only another ExHook version or another gRPC service.
 func (u *Upstream) takesCalls(p *provider) bool {
 	return p.ready && !slices.ContainsFunc(u.nodes.all, func(n *node) bool { return p.loadState(n) != loadSucceeded && !p.lacksVersionOf(n) })
 }

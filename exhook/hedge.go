@@ -11,8 +11,8 @@ import (
 // hedgeRetry is the interval at which a hedge is tried again while no provider can take it.
 const hedgeRetry = 50 * time.Millisecond
 
-// hedgeDelay returns how long p may take before the call is hedged, or 0 for never. If p is on [trial] after an ejection, the call is
-// hedged even without Hooks.HedgeAfter.
+// hedgeDelay returns how long p may take before the call is hedged, or 0 for never. While p is on [trial], that is, being tested after an
+// ejection, its calls are hedged even if Hooks.HedgeAfter is not set.
 func (d *dispatcher) hedgeDelay(c *call, p *provider) time.Duration {
 	if d.rules.hedgeAfter > 0 || !p.trial.active {
 		return d.rules.hedgeAfter
@@ -29,7 +29,7 @@ func (d *dispatcher) hedgeDelay(c *call, p *provider) time.Duration {
 
 // hedge sends the call to a second provider and sets c.hedged, if a healthy one is likely to answer sooner.
 func (d *dispatcher) hedge(c *call) {
-	first := &c.attempts[0]
+	first := &c.attempts[0] // The attempt in flight may be in either element.
 	if first.call == nil {
 		first = &c.attempts[1]
 	}
@@ -48,14 +48,14 @@ func (d *dispatcher) hedge(c *call) {
 	}
 }
 
-// wouldHaveAnswered reports whether the provider's average time for a hook is below two thirds of within. If a hook is slow everywhere,
-// hedges would double its work, and other mqedge processes may need the capacity that seems to be spare.
-func (p *provider) wouldHaveAnswered(h hook.Hook, within time.Duration) bool {
-	return p.paces[h].average*3/2 < within
+// wouldHaveAnswered reports whether the provider's average time for a hook is below two thirds of the time that the call has waited. This
+// prevents hedges for a hook that is slow at all providers. They would double its work, and take capacity from other mqedge processes.
+func (p *provider) wouldHaveAnswered(h hook.Hook, waited time.Duration) bool {
+	return p.paces[h].average*3/2 < waited
 }
 
-// takesHedge reports whether the provider is idle, or else has spare capacity and has overtaken the first provider: it has answered a call
-// that was sent after the given time. A hedge to a provider that is no faster would only double the work.
+// takesHedge reports whether the provider may get a hedge. An idle provider may. A busy one needs spare capacity, and must have shown that
+// it is faster than the first provider, by answering a call that was sent after the given time.
 func (p *provider) takesHedge(after time.Time) bool {
 	return p.hookCalls == 0 || p.hasSpareCapacity() && p.answeredCallSentAt.After(after)
 }

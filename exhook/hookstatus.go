@@ -18,7 +18,7 @@ type HookStatus struct {
 	Seconds      float64 `json:"seconds"`       // The total duration of all calls.
 	Fallbacks    uint64  `json:"fallbacks"`     // Calls for which no provider gave a usable response.
 	EarlyQueued  uint64  `json:"early_queued"`  // Calls that mqedge acknowledged at once (early_ack), and queued for delivery.
-	EarlyDropped uint64  `json:"early_dropped"` // Calls that were acknowledged early and dropped, queued or not.
+	EarlyDropped uint64  `json:"early_dropped"` // Calls that mqedge acknowledged at once, but dropped instead of delivering.
 }
 
 // hooks lists the hooks that were called or registered, sorted by name.
@@ -76,7 +76,7 @@ func (p *ProviderStatus) registered() map[string]bool {
 	return names
 }
 
-// OtherCalls counts the calls that are not handled as hooks, which are all calls of an upstream without [Hooks].
+// OtherCalls counts the gRPC calls that are not handled as hooks. In an upstream without [Hooks], that is every call.
 type OtherCalls struct {
 	Ended   uint64
 	Expired uint64 // Calls that reached their deadline after they had been queued.

@@ -6,19 +6,20 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// limit is the adaptive concurrency limit of one provider (hook server). It estimates the load (hook calls in flight) that the provider
-// can take before calls queue there.
+// limit is the adaptive concurrency limit of one provider (hook server). If a provider gets too many calls at once, they queue there until
+// they expire. Logins then fail, or messages pass unfiltered. The limit estimates the load (hook calls in flight) that avoids this.
 //
-// Slow responses alone do not show a queue, because some calls need more work than others. But a queue delays every call. So the limit
-// looks at a [round] of calls, and takes their smallest delay beyond the [baseline] as the queueing time. That time is proportional to the
-// load, which gives the load at which the queue would be short. The queue is not meant to be empty, because workers would then be idle.
+// Finished calls are measured in batches, called rounds. A call's delay is its time beyond the [baseline], the provider's normal response
+// time. One slow call proves nothing, but a queue delays every call. So the smallest delay in a [round] counts as the queueing time.
 //
-// A provider can also become slower without a queue, and a queue can be harmless. So the limit is enforced only once the delay does harm:
-// calls expire, and so logins fail or messages pass unfiltered. Until then, no call for which EMQX waits is held back.
+// Queueing time grows with the load. From that, the limit computes the load at which the queue would be short. It does not aim for an
+// empty queue, because the provider's workers would then be idle.
+//
+// A delay can be harmless, so the limit is enforced only once calls expire. Until then, no call for which EMQX waits is held back.
 type limit struct {
 	size int // The maximum load.
 	// enforced is set while the provider is known to be overloaded. Otherwise size is only the capacity that it has shown so far, which
-	// restricts only work that can wait without harm: hedged calls, and calls that mqedge has already acknowledged to EMQX.
+	// restricts only work that can wait: second copies of slow calls (hedges), and calls that mqedge has already acknowledged to EMQX.
 	enforced  bool
 	neededAt  time.Time // When the limit last held back calls.
 	reducedAt time.Time // When an enforced limit was last reduced.
@@ -31,13 +32,13 @@ type limit struct {
 }
 
 const (
-	initialLimit = 24 // A single-threaded provider that needs a second per call still meets deliveryTimeout.
+	initialLimit = 24 // A single-threaded provider that takes 1 s per call still answers this many within deliveryTimeout.
 	minLimit     = 2
 	// minGrowth is the factor by which the limit stays ahead of a load that causes no queue.
 	minGrowth = 1.25
 	// liftAfter is how long a limit stays enforced without holding back any call.
 	liftAfter = 5 * time.Second
-	// throughputDropFactor is the factor by which throughput must fall to count. It varies less by chance, even at a shared provider.
+	// throughputDropFactor is the threshold of [limit.throughputFell]. Random variation is smaller, even if others use the provider too.
 	throughputDropFactor = 4
 	// harmlessAfter is how long a delay must have done no harm to count as the provider's normal time.
 	harmlessAfter = 30 * time.Second
@@ -127,8 +128,10 @@ func (l *limit) reduce(now time.Time, m measurement) {
 	}
 }
 
-// delayIsInherent reports whether the provider is simply slower now: a lower load has cost throughput without shortening the delay, or the
-// delay has long been harmless. The first case needs two rounds, because other processes may still be reducing their load on the provider.
+// delayIsInherent reports whether the provider has simply become slower, and has no queue. Either of these shows it:
+//   - A lower load has cost throughput without shortening the delay. This must hold for two rounds, because other mqedge processes may
+//     still be reducing their load on the provider.
+//   - The delay has lasted for harmlessAfter.
 func (l *limit) delayIsInherent(now time.Time, m measurement) bool {
 	if m.mostExpired || !l.congested() {
 		return false
@@ -160,7 +163,8 @@ func (l *limit) reduceAfterRefusal(load int) bool {
 	return true
 }
 
-// tick ends a round that has enough calls, and lifts the limit once holdsBack (it delays or diverts calls) has been false for liftAfter.
+// tick ends a round that has enough calls. holdsBack says whether the limit is delaying or diverting calls now. If it has not done so for
+// liftAfter, it is no longer enforced.
 func (l *limit) tick(now time.Time, holdsBack bool) {
 	l.endRound(now)
 	if holdsBack {

@@ -27,7 +27,7 @@ type loader struct {
 type pendingLoad struct {
 	node     *node
 	waitOver bool   // The wait for slow providers, at most shortWait, is over.
-	problem  string // why it has failed
+	problem  string // Why the call has failed, or "".
 }
 
 // load is the state of one node's OnProviderLoaded on one connection to a provider.
@@ -49,8 +49,8 @@ const (
 	loadSucceeded
 )
 
-// loadState returns the state of a node's OnProviderLoaded at the provider. An unknown or unloaded node has no state of its own. It counts
-// as loadSucceeded once every other node's call has a result.
+// loadState returns the state of a node's OnProviderLoaded at the provider. No such call is made for a node that is unknown or has
+// unloaded its hooks. For that node, the result is loadSucceeded once the calls for all other nodes have ended.
 func (p *provider) loadState(n *node) loadState {
 	switch {
 	case n != nil && n.slot >= 0 && n.unloadedAt.IsZero():
@@ -177,8 +177,8 @@ func (l *loader) handleLoadResponse(p *provider, n *node, offered hook.Version, 
 	l.providers.wake()
 }
 
-// handleLoadFailure schedules a retry. UNIMPLEMENTED is a failure like any other, because a proxy responds with it while it has no route
-// to the provider. Concluding that the provider wants no hooks would let clients in unchecked.
+// handleLoadFailure schedules a retry. It retries even after UNIMPLEMENTED, which may come from a proxy that has no route to the provider
+// at the moment. If that status were taken to mean "no hooks", EMQX would admit clients unchecked.
 func (l *loader) handleLoadFailure(p *provider, n *node, r grpcrelay.Response) {
 	const first, longest = 500 * time.Millisecond, 30 * time.Second
 	entry := &p.loads[n.slot]
@@ -233,8 +233,8 @@ func (l *loader) doneWaiting(pending *pendingLoad) bool {
 	}
 	for _, p := range l.providers.all {
 		switch {
-		case p.ready && p.loadState(pending.node) > loadInFlight:
-		case pending.waitOver, !p.ready && p.availabilityWhileUnready(shortWait) == unavailable:
+		case p.ready && p.loadState(pending.node) > loadInFlight: // It has responded.
+		case pending.waitOver, !p.ready && p.availabilityWhileUnready(shortWait) == unavailable: // Do not wait for it.
 		default:
 			return false
 		}

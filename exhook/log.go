@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 )
 
-// eventLog takes log lines from the event loop, which must not wait for a write. Use it for rare events only.
+// eventLog queues log lines for another goroutine to write, because the event loop must not block. Use it for rare events only.
 type eventLog struct {
 	logger   *slog.Logger
 	upstream string

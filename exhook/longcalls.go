@@ -14,16 +14,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
+// A streaming gRPC call can stay open forever, and would then keep a drain of its provider (gRPC server) from finishing. This file lists
+// such calls, so that the drain can close them like connections.
+
 const (
-	// longAfter is how long a call that is not a hook runs at a provider (gRPC server) before it counts as a stream that may never end. On
-	// the wire, a stream does not differ from a slow unary call.
+	// longAfter is how long a call must run to count as long. On the wire, a stream looks just like a slow unary call.
 	longAfter = time.Second
-	// minCloseGrace is the minimum time that such a call gets to finish by itself after Close.
+	// minCloseGrace is the minimum time that a long call gets to finish by itself after Close.
 	minCloseGrace = 5 * time.Second
 )
 
 // LongCalls returns the calls that have been at their provider for more than a second, such as streams. Closing one ends it with the
-// status UNAVAILABLE. Hooks are never among them, because EMQX would act on the failure. It may be called from any goroutine.
+// status UNAVAILABLE. EMQX's hook calls are never listed, because EMQX would act on the failure. LongCalls is safe for concurrent use.
 func (u *Upstream) LongCalls() iter.Seq[served.Conn] { return slices.Values(u.long.snapshot()) }
 
 // longCalls lists the calls that may be streams. It is shared between the loop and the callers of LongCalls.
@@ -35,7 +37,7 @@ type longCalls struct {
 	all map[served.Conn]struct{}
 }
 
-// longCall presents a long call at one provider as a [served.Conn], so that a drain of the provider can close it like a connection.
+// longCall presents a long call at one provider as a [served.Conn].
 type longCall struct {
 	served.Immovable
 	list     *longCalls
@@ -56,7 +58,7 @@ func (l *longCall) Info() served.Info {
 	return info
 }
 
-// Traits is zero. Kicks and blocks match the client's connection instead, and closing that ends the call.
+// Traits returns no attributes. Commands that kick or block a client match its connection instead, and closing that ends the call.
 func (l *longCall) Traits() group.Client { return group.Client{} }
 
 func (l *longCall) Destination() (upstream string, routedByShare bool) { return l.list.upstream, false }
@@ -83,7 +85,8 @@ func (s *longCalls) snapshot() []served.Conn {
 	return slices.Collect(maps.Keys(s.all))
 }
 
-// timerExpired handles both timers of a call that is not a hook. After longAfter it lists the call, and after Close it aborts the call.
+// timerExpired handles the timer of a call that is not a hook. The timer first fires after longAfter, and the call is listed. If Close has
+// set the timer again, the call is aborted.
 func (s *longCalls) timerExpired(c *call) {
 	switch p := c.attempts[0].provider; {
 	case c.long != nil:

@@ -29,10 +29,10 @@ const codeSlots = int(codes.Unauthenticated) + 1
 // stats has the counters of an upstream, mostly by hook. Any goroutine may read them.
 type stats struct {
 	calls         [hookSlots][codeSlots]atomic.Pointer[series]
-	expiredOthers atomic.Uint64 // See OtherCalls.
-	fallbacks     [hookSlots]atomic.Uint64
-	earlyQueued   [hookSlots]atomic.Uint64
-	earlyDropped  [hookSlots]atomic.Uint64
+	expiredOthers atomic.Uint64            // Calls other than hooks that timed out after they had been queued.
+	fallbacks     [hookSlots]atomic.Uint64 // Calls that got the fallback response.
+	earlyQueued   [hookSlots]atomic.Uint64 // Notifications that mqedge has acknowledged itself, and queued for a provider.
+	earlyDropped  [hookSlots]atomic.Uint64 // Notifications that mqedge has acknowledged itself, and dropped.
 }
 
 func (s *stats) called(h hook.Hook, e grpcrelay.End) {
@@ -69,7 +69,7 @@ type Stats struct {
 	Nodes map[string]uint64 // Hook calls by EMQX node. Nodes beyond maxNodeLabels count as "other".
 }
 
-// Stats is cheap enough for every scrape.
+// Stats returns the current counts. It is cheap enough for every Prometheus scrape.
 func (u *Upstream) Stats() Stats {
 	s := Stats{Nodes: maps.Clone(u.status.Load().callsByLabel)}
 	for h := range hook.Hook(hookSlots) {

@@ -25,10 +25,10 @@ const (
 )
 
 const (
-	// closeWatchTime is how long a node's connection is watched after the response to OnProviderLoaded. A node that got the response too
-	// late closes its connections. A later close has other reasons.
+	// A node closes its connections if the response to OnProviderLoaded came too late. So a close within closeWatchTime of the response
+	// means that the node has no hooks. A later close has other reasons.
 	closeWatchTime = 30 * time.Second
-	// forgetMissingAfter is how long a node without hooks is remembered unless it is known to run. Such a node makes no call when it stops.
+	// forgetMissingAfter is how long a node without hooks is remembered after it was last known to run. It makes no call when it stops.
 	forgetMissingAfter = 24 * time.Hour
 )
 
@@ -57,7 +57,9 @@ func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, 
 		r.setHooksMissing(n, noHooks)
 	default:
 		r.setHooks(n, HooksUnconfirmed, "")
-		if n.broker.Node != "" { // Old EMQX omits its name only in this call, so its hook calls could never confirm a nameless entry.
+		// Watch the connection until the node calls a hook. Old EMQX omits its name only in OnProviderLoaded, so its hook calls count for
+		// another entry, and would never end the watch.
+		if n.broker.Node != "" {
 			n.loadConn = rpc.Client()
 		}
 	}
@@ -105,8 +107,8 @@ func (r *nodeRegistry) tick(now time.Time) {
 		longUnseen := now.Sub(n.observedAt) > forgetMissingAfter && now.Sub(n.seenRunningAt) > forgetMissingAfter
 		switch {
 		case n.hooks == HooksLoaded && n.lastCallTick == r.ticks-1:
-			// The node has called since the previous tick. But calls may still arrive for lateCallWindow after an OnProviderUnloaded,
-			// which another process may have got. So they prove only that the node had its hooks that long ago.
+			// The node has called a hook since the previous tick. It may have unloaded its hooks through another process, and calls still
+			// arrive for lateCallWindow after that. A call therefore proves only that the node had its hooks lateCallWindow ago.
 			if proven := now.Add(-lateCallWindow); proven.After(n.observedAt) {
 				n.observedAt = proven
 			}
@@ -124,7 +126,7 @@ func (r *nodeRegistry) tick(now time.Time) {
 }
 
 // restore applies what the state file or the previous process knew of a node, unless this process knows something newer. It returns
-// the node if providers need its OnProviderLoaded.
+// the node if its OnProviderLoaded must be sent to the providers, and otherwise nil.
 func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 	n := r.byName[saved.Version][saved.Broker.Node]
 	tooMany := n == nil && len(r.all) >= maxNodes
@@ -170,7 +172,7 @@ func (r *nodeRegistry) matchingWithoutHooks(o Observation) []*node {
 	return slices.DeleteFunc(r.matching(o), func(n *node) bool { return n.hooks != HooksMissing })
 }
 
-// forgetGone implements [Upstream.NodeGone].
+// forgetGone forgets a node that has stopped or been replaced; see [Upstream.NodeGone].
 func (r *nodeRegistry) forgetGone(o Observation, at time.Time) {
 	for _, n := range r.matching(o) {
 		if at.After(n.observedAt) && n.loadCall == nil {
@@ -180,7 +182,7 @@ func (r *nodeRegistry) forgetGone(o Observation, at time.Time) {
 	}
 }
 
-// loadedElsewhere implements [Upstream.NodeLoadedElsewhere].
+// loadedElsewhere forgets a node without hooks that has since loaded them through another process; see [Upstream.NodeLoadedElsewhere].
 func (r *nodeRegistry) loadedElsewhere(o Observation, at time.Time) {
 	for _, n := range r.matchingWithoutHooks(o) {
 		if at.After(n.observedAt) && n.loadCall == nil {
@@ -191,7 +193,7 @@ func (r *nodeRegistry) loadedElsewhere(o Observation, at time.Time) {
 	}
 }
 
-// setRunning implements [Upstream.NodeRuns].
+// setRunning records whether a node without hooks still runs; see [Upstream.NodeRuns].
 func (r *nodeRegistry) setRunning(o Observation, runs bool) {
 	for _, n := range r.matchingWithoutHooks(o) {
 		if stopped := !runs && o.Unloaded; stopped != n.stopped {

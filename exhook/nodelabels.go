@@ -10,14 +10,14 @@ import (
 const (
 	// maxNodeLabels limits the cardinality of the metric label "node". Further nodes are counted under otherNodes.
 	maxNodeLabels = 64
-	// labelKeptFor is how long a silent node keeps a label that another node needs. A node that dies does not unload its hooks, so only its
-	// silence shows that it is gone.
+	// labelKeptFor is how long a node must make no calls before another node may take its label. A node that dies does not say so, and
+	// only its silence shows that it is gone.
 	labelKeptFor = 30 * time.Second
 	otherNodes   = "other"
 )
 
 // nodeLabels decides which EMQX nodes have their own series in the metrics. A call stays in the series in which it was first counted, so no
-// counter falls when a label passes to another node. It belongs to the loop.
+// counter falls when a label passes to another node. Only the event loop uses it.
 type nodeLabels struct {
 	byName map[string]*nodeSeries // Nodes of several clusters may share a name.
 	other  uint64
@@ -30,7 +30,7 @@ type nodeSeries struct {
 	calls     uint64 // The calls that were made while it had a label.
 	uncounted uint64 // New calls, which update has yet to add to calls or to nodeLabels.other.
 	calledAt  time.Time
-	present   bool // The update in progress has found its node.
+	present   bool // Set during update if a node with this name still exists.
 }
 
 func (s *nodeSeries) silent(now time.Time) bool { return now.Sub(s.calledAt) > labelKeptFor }

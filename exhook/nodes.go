@@ -17,7 +17,7 @@ type node struct {
 	version       hook.Version
 	broker        hook.Broker
 	request       []byte     // Its OnProviderLoaded request, or one derived from its other calls.
-	slot          int        // Its index in provider.loads, or -1 once it is dropped.
+	slot          int        // Its index in each provider's per-node state (provider.loads), or -1 once it is dropped.
 	unloadedAt    time.Time  // Zero unless it has unloaded its hooks.
 	lastCallTick  int64      // nodeRegistry.ticks at its latest call.
 	source        netip.Addr // The address that its latest call came from.
@@ -26,26 +26,26 @@ type node struct {
 
 	answeredAt   time.Time   // zero if this process has not answered its OnProviderLoaded
 	sentHooks    []hook.Spec // The list that it last got, perhaps from an earlier process. Empty if unknown.
-	unregistered []*provider // The providers (hook servers) whose hooks were unknown at answeredAt.
+	unregistered []*provider // The providers (hook servers) that had not registered their hooks yet at answeredAt.
 
-	hooks      NodeHooks
+	hooks      NodeHooks         // whether the node has loaded its hooks
 	problem    string            // why the hooks are missing
 	observedAt time.Time         // When the state in hooks was last observed; zero if it is only assumed.
 	loadCall   *grpcrelay.Call   // its OnProviderLoaded in progress
-	loadConn   *grpcrelay.Client // The connection of the latest response, until the node calls a hook or closeWatchTime passes.
+	loadConn   *grpcrelay.Client // The connection that carried the response. If the node soon closes it, the response came too late.
 
 	addedAt         time.Time // When this process learned of the node.
 	savedObservedAt time.Time // observedAt at the latest save by saveLastCalls.
 
 	calls        atomic.Uint64
-	countedCalls uint64 // The part of calls that nodeLabels has seen.
+	countedCalls uint64 // The value of calls when nodeLabels last read it for the metrics.
 }
 
-// nodeRegistry knows the EMQX nodes, and whether they have their hooks. It belongs to the loop.
+// nodeRegistry knows the EMQX nodes, and whether they have their hooks. Only the upstream's event loop may use it.
 type nodeRegistry struct {
 	log          *eventLog
 	stateChanged func() // is called when the state file is out of date
-	// resetSlot is called when a slot gets a new OnProviderLoaded, and when it is freed.
+	// resetSlot clears the providers' state for a node.slot. It is called when the node gets a new OnProviderLoaded, or is dropped (freed).
 	resetSlot func(slot int, freed bool)
 	// missedLoad is called when a node turns out to have loaded its hooks through another process.
 	missedLoad func(hook.Version)
@@ -54,8 +54,8 @@ type nodeRegistry struct {
 	byName       [hook.V3 + 1]map[string]*node
 	slots        []bool // Which values of node.slot are in use.
 	labels       nodeLabels
-	ticks        int64
-	hooksChanged bool // a node has lost or regained its hooks in this turn of the event loop
+	ticks        int64 // How often tick has run. It serves as a coarse clock.
+	hooksChanged bool  // a node has lost or regained its hooks in this turn of the event loop
 }
 
 // maxNodes limits the known nodes. Calls from further nodes are forwarded without an OnProviderLoaded before them.
@@ -64,8 +64,8 @@ const maxNodes = 1000
 // find returns nil for an unknown node.
 func (r *nodeRegistry) find(v hook.Version, name []byte) *node { return r.byName[v][string(name)] }
 
-// findOrAdd returns the node that sent a request, or nil if there are too many. An unknown node is added, because EMQX up to 5.8 does
-// not repeat OnProviderLoaded after a restart of this process. If added is true, providers need the node's OnProviderLoaded.
+// findOrAdd returns the node that sent a hook's request, or nil if there are too many nodes. The node may be unknown, because EMQX up to
+// 5.8 does not repeat OnProviderLoaded when mqedge restarts. If added is true, the providers must be sent the node's OnProviderLoaded.
 func (r *nodeRegistry) findOrAdd(m hook.Method, name, request []byte) (n *node, added bool) {
 	switch n = r.find(m.Version, name); {
 	case n == nil:
@@ -115,8 +115,10 @@ func (r *nodeRegistry) addCaller(m hook.Method, name, request []byte) *node {
 	return n
 }
 
-// visible returns the nodes for the status, without the stopped ones. EMQX before 4.3.14 and 4.4.3 omits its name in OnProviderLoaded, but
-// not in its hook calls, and so has two entries. The nameless entry is skipped once named ones are known, unless its hooks are missing.
+// visible returns the nodes to show in the status. It skips stopped nodes and duplicates.
+//
+// EMQX before 4.3.14 and 4.4.3 sends its name in hook calls, but not in OnProviderLoaded. Such a node gets a second, nameless entry. That
+// entry is skipped once a named one exists, unless its hooks are missing.
 func (r *nodeRegistry) visible() []*node {
 	return slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool {
 		return n.stopped || n.broker.Node == "" && n.hooks != HooksMissing && len(r.byName[n.version]) > 1

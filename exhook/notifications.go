@@ -9,9 +9,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// notificationQueue delivers notifications to the providers (hook servers). A notification is a hook call that mqedge has already
-// acknowledged to EMQX (Hooks.EarlyAck). Each MQTT client has its own queue with at most one notification in flight, so they arrive in
-// order. It belongs to the event loop.
+// notificationQueue delivers notifications to the providers (hook servers). With Hooks.EarlyAck, mqedge answers a hook call itself, so that
+// EMQX need not wait, and delivers the call later. Such a call is a notification.
+//
+// Each MQTT client has its own queue with at most one notification in flight, which keeps them in order. Only the event loop may use the
+// notificationQueue.
 type notificationQueue struct {
 	rules     *rules
 	stats     *stats
@@ -89,7 +91,8 @@ func (ns *notificationQueue) allSent() bool { return ns.ready.first == nil && le
 // add copies a notification for its delivery, or counts it as dropped if there is no capacity.
 func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, message []byte) {
 	size := len(message) + notificationOverhead
-	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all // Waiting for the previous process in an upgrade must not cause drops.
+	// While an upgrade holds back all notifications, the queue may exceed its length, so that the upgrade causes no drops.
+	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all
 	if ns.providers.stopping || full || ns.bytes+size > ns.rules.maxNotificationBytes || !ns.chargeBudget(size) {
 		ns.stats.earlyDropped[m.Hook].Add(1)
 		ns.overflowed = true
@@ -142,7 +145,8 @@ func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Me
 	n.hook, n.version, n.class, n.priority = m.Hook, ns.rules.versionFor(m), classOf(m.Hook), priorityAcknowledged
 	n.failed, n.refusals = false, 0
 	n.key, n.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
-	n.node = ns.nodes.find(m.Version, fields.Node) // No node is added: an old call from a handover does not show that it has its hooks.
+	// An unknown EMQX node is not added. The call may be an old one from the previous process, and the node may have lost its hooks since.
+	n.node = ns.nodes.find(m.Version, fields.Node)
 	if ns.idle() {
 		ns.progressedAt = time.Now()
 	}
@@ -242,7 +246,7 @@ func (ns *notificationQueue) dropAll() {
 	ns.byClient, ns.ready, ns.paused = make(map[balancer.Key]*clientQueue), queueList{}, nil
 }
 
-// releaseAll returns the memory of the notifications that dropAll has dropped to the budget.
+// releaseAll is called after dropAll. It returns the notifications' memory to the budget.
 func (ns *notificationQueue) releaseAll() {
 	ns.memory.Add(-ns.bytes)
 	ns.memory.Settle()

@@ -7,22 +7,24 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// Observation is what an upstream has seen of whether an EMQX node has loaded its hooks. Package hookgate uses it to keep clients away from
-// nodes without hooks. So it has no guesses: a node that has merely closed its connection after the response to OnProviderLoaded does not
-// count as Missing, because without clients it could never disprove that by calling a hook.
+// Observation says whether an EMQX node has loaded its hooks. A node loads them by calling OnProviderLoaded, whose response lists them.
+// Package hookgate uses observations to keep clients away from nodes without hooks.
+//
+// Missing is never set on a mere suspicion, such as a connection that closed right after that response. A wrongly suspected node would get
+// no clients, so it would call no hook, and nothing would ever correct the mistake.
 type Observation struct {
 	Node, Cluster  string
 	Source         netip.Addr // The address that the node calls from. It is zero if that is unknown.
 	At             time.Time  // When this state was last observed. It is zero if it comes from an older version's state file.
-	LoadedAt       time.Time  // When this process last sent it a list of hooks. It is zero if that list was partial.
+	LoadedAt       time.Time  // When this process last sent the node its hooks. It is zero if the list was incomplete.
 	Missing        bool       // The node has no hooks.
-	Unloaded       bool       // The hooks are missing because it has unloaded them, and not because it failed to load them.
-	Stopped        bool       // It has stopped since it unloaded them; see [Upstream.NodeRuns].
+	Unloaded       bool       // The hooks are missing because the node has unloaded them, not because loading failed.
+	Stopped        bool       // The node has stopped after unloading its hooks; see [Upstream.NodeRuns].
 	HooksKnown     bool       // The upstream knows which hooks the node should have.
 	ChecksClients  bool       // Those hooks include client.authenticate or client.authorize.
 	OnlyAuthorizes bool       // Those hooks include client.authorize, but not client.authenticate.
 
-	Load        Load        // The hooks that the node is known to have, and when this process last sent it any.
+	Load        Load        // The latest list of hooks that the node is known to have received.
 	CurrentList hook.ListID // The hooks that the node would get if it loaded them here now.
 }
 
@@ -44,7 +46,8 @@ func (u *Upstream) MayCheckClients() bool {
 // Authenticates reports whether the hooks of the upstream are known to include client.authenticate.
 func (u *Upstream) Authenticates() bool { return u.status.Load().checks.authenticates }
 
-// NodeLoadedElsewhere forgets that a node lacks its hooks, if another process saw it load or call them later.
+// NodeLoadedElsewhere records that another mqedge process saw a node load or call its hooks at the given time. If that is newer than this
+// upstream's observation, the node no longer counts as Missing.
 func (u *Upstream) NodeLoadedElsewhere(o Observation, at time.Time) {
 	u.do(func() { u.nodes.loadedElsewhere(o, at) })
 }
@@ -64,9 +67,9 @@ func (u *Upstream) NodeGone(o Observation, at time.Time) {
 	u.do(func() { u.nodes.forgetGone(o, at) })
 }
 
-// NodeRuns records whether a node without hooks still runs. Its calls cannot show that, because EMQX sends the same OnProviderUnloaded
-// when it stops and when its exhook is disabled. A running node is never forgotten. A node that has unloaded its hooks and stopped is
-// hidden from the status until it runs again.
+// NodeRuns tells the upstream whether a node without hooks is still running. The upstream cannot find that out, because EMQX sends the same
+// OnProviderUnloaded when it stops and when its exhook is disabled. A running node is never forgotten. A node that has unloaded its hooks
+// and stopped is hidden from the status until it runs again.
 func (u *Upstream) NodeRuns(o Observation, runs bool) {
 	u.do(func() { u.nodes.setRunning(o, runs) })
 }

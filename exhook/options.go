@@ -35,7 +35,8 @@ type Options struct {
 	State []byte
 	// Observed is called in the loop when [Upstream.Observations] shows that a node has lost or regained its hooks. It may be nil.
 	Observed func()
-	// HoldNotifications delays all notifications until [Upstream.AddNotifications], because the previous process may have older ones.
+	// HoldNotifications delays all notifications (see Hooks.EarlyAck) until [Upstream.AddNotifications], because the previous process may
+	// have older ones.
 	HoldNotifications bool
 	Settings
 }
@@ -47,22 +48,22 @@ type Settings struct {
 	TLS  bool // Dial returns TLS connections; only sets the :scheme of requests
 	// Authority returns the :authority of the calls to an endpoint. Nil: its address.
 	Authority func(addr string) string
-	// Calls has the headers for the calls that mqedge makes itself. With Hooks, every call also gets its Common headers and its AddPath.
+	// Calls has the headers for mqedge's own gRPC calls. With Hooks, Calls.Common and Calls.AddPath also apply to forwarded calls.
 	Calls forwarded.Calls
 	// HashHeader names the metadata field (lower case) that the pool hashes on. For hooks, it hashes on the client id instead.
 	HashHeader string
-	// Retries is how many other providers (gRPC servers) a failed call may try. Some resends do not count, such as for a hook that the
-	// provider has not processed, or for any call that a GOAWAY has left unprocessed; see [retry].
+	// Retries is how many other providers (gRPC servers) a failed call may try. Some resends of unprocessed calls do not count; see [retry].
 	Retries int
 	// Hooks enables the handling of ExHook. Nil: all calls are treated alike.
 	Hooks *Hooks
 }
 
-// Hooks configures the handling of ExHook. The zero value is usable.
+// Hooks configures the handling of ExHook, the gRPC protocol in which EMQX calls hook servers (providers). An EMQX node first calls
+// OnProviderLoaded, whose response lists the hooks to call. The zero value is usable.
 type Hooks struct {
 	// Configured hooks are always part of the response to OnProviderLoaded. hook.CheckSpecs must accept them.
 	Configured []hook.Spec
-	// StateFile keeps the merged response and the EMQX nodes over a restart. "": no file.
+	// StateFile keeps the providers' hooks and the known EMQX nodes across a restart. "": no file.
 	StateFile string
 	// Timeout is the time limit of a call. 0: EMQX's own deadline, less a margin.
 	Timeout time.Duration
@@ -89,7 +90,7 @@ type Hooks struct {
 // MAX_CONCURRENT_STREAMS is reserved for authenticate and authorize.
 type Limits struct {
 	// Deciding (authenticate, authorize), Publish (message.publish, message.ingress) and Notifying (the rest) bound the calls in flight
-	// at each provider. The default is high, 16384, because reaching a maximum reorders calls by priority even if none has expired.
+	// at each provider. Beyond a maximum, calls wait and are reordered by priority. The default is high, 16384, to avoid that.
 	Deciding, Publish, Notifying int
 	// Waiting bounds how many calls of each priority may wait for a provider. Default 16384.
 	Waiting int
@@ -115,12 +116,12 @@ const (
 	deadlineMargin = 250 * time.Millisecond
 	// loadTimeout is the timeout for OnProviderLoaded and OnProviderUnloaded at a provider.
 	loadTimeout = 5 * time.Second
-	// shortWait is how long after the loss of a provider calls are still queued for it. It is also how long EMQX's OnProviderLoaded
-	// waits for slow providers if a list of hooks is already known.
+	// shortWait is how long a disconnected provider is expected back, so that calls are still queued for it. It is also how long EMQX's
+	// OnProviderLoaded waits for slow providers if a list of hooks is already known.
 	shortWait = time.Second
-	// outageWait replaces shortWait for hooks whose response EMQX acts on; each of these calls waits until its deadline. EMQX
-	// caches a failed client.authorize as "deny" for a minute, so a short outage must not fail it. After this time the outage
-	// is not short, and a quick failure serves clients better than a slow one.
+	// outageWait replaces shortWait for hooks whose response EMQX acts on. EMQX caches a failed client.authorize as "deny" for a minute,
+	// so during a short outage each such call waits until its deadline. In an outage longer than outageWait, calls fail at once, which
+	// serves clients better than a slow failure.
 	outageWait = 30 * time.Second
 	// unloadWait is how long an OnProviderUnloaded waits to be sent to a provider before it is dropped.
 	unloadWait = 10 * time.Second

@@ -8,9 +8,11 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// outages guesses why notifications (hook calls that mqedge has already acknowledged to EMQX) fail. Either the hook servers can store
-// none, which is an outage, or a notification's own content is at fault. The status does not show which: Python's grpcio responds with
-// UNKNOWN to every exception. During an outage, failures do not use up a notification's attempts.
+// outages guesses why the delivery of notifications fails. A notification is a hook call that mqedge has already acknowledged to EMQX.
+//
+// If one notification is at fault, it should be dropped after a few attempts. If the hook servers cannot process any notification, that is
+// an outage, and failed attempts should not count. The gRPC status does not tell the two apart: Python's grpcio, for example, responds with
+// UNKNOWN to every exception.
 //
 // A hook's outage begins when a notification first fails, and ends when any notification of that hook succeeds.
 type outages struct {
@@ -27,8 +29,8 @@ type outage struct {
 const (
 	// minOutage delays the start of an outage, so that other notifications have time to succeed. It is shorter than the first retry delay.
 	minOutage = 300 * time.Millisecond
-	// maxDoubtfulOutage limits an outage that could equally be a bug in the handler, because only one notification has failed or because
-	// other hooks succeed. It is short because a failing notification holds up its client's later notifications.
+	// An outage is doubtful if only one notification has failed, or if other hooks succeed: the cause may be a bug in the hook's handler.
+	// maxDoubtfulOutage ends such an outage early, because a failing notification holds up the later notifications of its client.
 	maxDoubtfulOutage = 10 * time.Second
 )
 
@@ -48,7 +50,6 @@ func (o *outages) recordFailure(now time.Time, h hook.Hook, code codes.Code, fir
 	current.notifications++
 }
 
-// active reports whether the hook has an outage.
 func (o *outages) active(now time.Time, h hook.Hook) bool {
 	current := o.byHook[h]
 	lasted := now.Sub(current.since)

@@ -9,8 +9,11 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// pace is the recent response time of a provider (hook server) for one hook. Providers are compared hook by hook, because each may get a
-// different mix.
+// This file compares the speed of providers (hook servers). It lets calls avoid a provider that is much slower than the others. It also
+// tells an overloaded provider from a broken one, because only the broken one should be ejected (taken out of use).
+
+// pace is the recent response time of a provider for one hook. Providers are compared hook by hook, because each provider may get a
+// different mix of hooks.
 type pace struct {
 	average    time.Duration // A moving average, which includes the calls that have expired.
 	answeredAt time.Time
@@ -20,7 +23,7 @@ const (
 	// A provider is much slower than another if it takes slowFactor times as long, and slowMargin more.
 	slowFactor = 4
 	slowMargin = 200 * time.Millisecond
-	// recentAnswer is how long a response shows that a provider works.
+	// recentAnswer is for how long after a response a provider is assumed to work.
 	recentAnswer = 2 * time.Second
 )
 
@@ -51,11 +54,12 @@ func (p *provider) answeredWithin(h hook.Hook, d time.Duration) bool {
 	return time.Since(p.paces[h].answeredAt) < d
 }
 
-// responsive reports whether the provider has answered any hook call that was sent within recentAnswer. If so, a failure that has harmed
-// no client is no reason to eject it.
+// responsive reports whether the provider has answered any hook call that was sent within recentAnswer. A responsive provider is not
+// ejected for failures that no client notices, such as a failed notification.
 func (p *provider) responsive() bool { return time.Since(p.answeredCallSentAt) < recentAnswer }
 
-// outpaced reports whether a much faster provider can take the call. The slow one still gets one call at a time, which shows its recovery.
+// outpaced reports whether a provider that is much faster than p can take the call. It returns false while p has no call in flight, because
+// p needs some calls to show that it has recovered.
 func (s *providerSet) outpaced(p *provider, need *requirements) bool {
 	average := p.paces[need.hook].average
 	if average <= slowMargin || p.hookCalls == 0 {
@@ -71,7 +75,7 @@ func (s *providerSet) outpaced(p *provider, need *requirements) bool {
 	return false
 }
 
-// hasSpareCapacity reports whether the provider can take calls in addition to its own without a queue, as far as it has shown.
+// hasSpareCapacity reports whether the provider shows no queueing, and is below its concurrency limit.
 func (p *provider) hasSpareCapacity() bool {
 	return !p.limit.delayed() && p.hookCalls < p.limit.size
 }
@@ -102,8 +106,8 @@ func (s *providerSet) busyGracePeriod(p *provider) time.Duration {
 	return 4500 * time.Millisecond // Just below EMQX's default timeout of 5 s, so that a hung provider's first timeouts already count.
 }
 
-// othersStalled reports whether the other providers have calls too, and none has answered the hook in this time. They probably wait for a
-// common database, and all of them will be needed when it is back.
+// othersStalled reports whether other providers have calls in flight too, and none has answered the hook within the given time. All
+// providers are then probably waiting for a shared database, and all will be needed when the database is back.
 func (s *providerSet) othersStalled(p *provider, h hook.Hook, within time.Duration) bool {
 	stalled := false
 	for _, other := range s.all {

@@ -8,17 +8,20 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// requirements are the properties of a call by which [providerSet.pick] chooses a provider (gRPC server) for it.
+// This file chooses the provider (gRPC server) for a gRPC call. It rules out the providers that cannot take the call, and lets the
+// balancer's pool choose among the rest. If none is left, the result tells the caller whether to queue the call.
+
+// requirements are the properties of a call that matter for choosing its provider.
 type requirements struct {
-	hook           hook.Hook    // None: not a hook
-	version        hook.Version // The version to call in. For a substitute (see versions.go), the call is converted.
+	hook           hook.Hook    // None if the call is not one of EMQX's hooks.
+	version        hook.Version // The ExHook version in which to send the call. A provider may get a substitute version; see versions.go.
 	class          class
 	priority       priority
 	key            balancer.Key
 	topic          []byte
 	node           *node                 // The calling EMQX node, or nil if it is unknown.
 	tried          []balancer.EndpointID // The providers that have failed this call.
-	competingCalls int                   // The number of queued calls in pickForShare, and otherwise 0.
+	competingCalls int                   // How many queued calls compete for capacity. Only pickForShare sets it.
 
 	path        string // Only set if the call is not a hook.
 	anyProvider bool   // no provider is known to implement path, so try any
@@ -62,7 +65,7 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	if best != available {
 		return nil, balancer.Lease{}, best
 	}
-	// First try without the providers that are on trial after an ejection, or much slower than another.
+	// First try without the providers that are much slower than another, or on trial: they get only test calls after an ejection.
 	unavailableCount := len(s.unfit)
 	for _, p := range s.all {
 		if !p.trialAdmits(need) || s.outpaced(p, need) {
@@ -83,8 +86,8 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	return s.takeAny()
 }
 
-// anyAtMaxConnections reports whether only MaxConnections keeps some provider from taking the call. It asks the pool, which has a reloaded
-// limit before provider.maxCalls does, and which also counts the calls from before an endpoint was removed and added again.
+// anyAtMaxConnections reports whether only MaxConnections keeps some provider from taking the call. It asks the pool, because
+// provider.maxCalls lags behind a reload. The pool also still counts the old calls of an endpoint that was removed and added again.
 func (s *providerSet) anyAtMaxConnections(need *requirements) bool {
 	return slices.ContainsFunc(s.all, func(p *provider) bool { return s.pool.Full(p.id) && s.availability(p, need) == available })
 }
@@ -134,14 +137,14 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 	switch {
 	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
 		return unavailable
-	case p.conn == nil || !p.ready: // Calls wait even for a drained provider, which is usually enabled as soon as it has restarted.
+	case p.conn == nil || !p.ready: // Even if it is drained, because a drain usually ends as soon as the provider has restarted.
 		return p.availabilityWhileUnready(need.maxWait())
 	case p.drained:
 		return unavailable
 	case !isHook && !p.nodesLoaded:
 		return busy
 	case isHook && (p.loadState(need.node) != loadSucceeded || !p.serves(need.version)):
-		if p.loadState(need.node) <= loadInFlight { // The node's OnProviderLoaded has no result yet.
+		if p.loadState(need.node) <= loadInFlight { // The provider has yet to answer this node's OnProviderLoaded.
 			return busy
 		}
 		return p.availabilityWhileUnready(need.maxWait())
@@ -166,7 +169,7 @@ func (s *providerSet) markUnimplemented(p *provider, path string) bool {
 	return slices.ContainsFunc(s.all, func(p *provider) bool { return !p.unimplemented[path] })
 }
 
-// maxWait returns for how long after the loss of a provider such calls are queued for it.
+// maxWait returns how long such calls are queued in the hope that a lost provider returns.
 func (need *requirements) maxWait() time.Duration {
 	if need.hook.Class() == hook.Deciding {
 		return outageWait
@@ -181,8 +184,8 @@ func (s *providerSet) inOutage(need *requirements) bool {
 	})
 }
 
-// availabilityWhileUnready decides whether calls wait for a provider that cannot take them yet. They do (busy) for maxWait after it has
-// connected, disconnected, been rechecked or been enabled. After that it is unavailable.
+// availabilityWhileUnready rates a provider that cannot take calls yet. If it has connected, disconnected, been rechecked or been enabled
+// within maxWait, it may be ready soon, and counts as busy. Otherwise it is unavailable.
 func (p *provider) availabilityWhileUnready(maxWait time.Duration) availability {
 	if min(time.Since(p.readyChangedAt), time.Since(p.recheckedAt), time.Since(p.enabledAt)) < maxWait {
 		return busy
@@ -201,7 +204,8 @@ func (s *providerSet) hasCapacity(prio priority) bool {
 	return false
 }
 
-// atLimit reports whether the provider's adaptive [limit] holds back calls of a priority. A priority below its guaranteed share is exempt.
+// atLimit reports whether the provider's adaptive concurrency [limit] holds back calls of a priority. Each priority is guaranteed a share
+// of the limit, and is not held back while it uses less.
 func (p *provider) atLimit(prio priority) bool {
 	applies := p.limit.enforced || prio == priorityAcknowledged
 	return applies && p.hookCalls >= p.limit.size && p.byShareGroup[prio.shareGroup()] >= prio.share(p.limit.size)

@@ -8,7 +8,10 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// priority names the queue in which a call waits while no provider (gRPC server) can take it. [order] says which queue goes first.
+// When the providers (hook servers) are overloaded, EMQX's hook calls wait in queues, and a call that waits too long expires. This file
+// decides which calls are sent first, so that as many devices as possible can log in.
+
+// priority names the queue in which a call waits. [order] says which queue goes first.
 type priority uint8
 
 const (
@@ -19,17 +22,19 @@ const (
 	priorityLateLogin // See lateLogins.
 	priorityPublish
 	priorityEvent        // The other hooks that EMQX waits for.
-	priorityAcknowledged // Early-acknowledged calls, which wait in the notificationQueue.
-	priorityGeneral      // Calls that are not hooks. They do not compete for the limit.
+	priorityAcknowledged // Calls that mqedge has already acknowledged to EMQX. They wait in the notificationQueue.
+	priorityGeneral      // Calls that are not hooks. A provider's concurrency limit does not apply to them.
 
-	priorities
+	priorities // The number of priorities.
 )
 
 // order returns the priorities in the order in which their calls are sent.
 //
-// Of a login's hooks, only an expired authentication refuses the device, so authentications normally go before the others. But each other
-// hook that expires delays the CONNACK by a whole timeout. With several such hooks (longLogins) the device would give up, so
-// prioritySession then goes first, to finish the logins that have begun.
+// One login makes several hook calls. If its authentication expires, the device is refused. If another call expires, the CONNACK is only
+// delayed by that call's timeout. So authentications normally go before the other calls of a login.
+//
+// longLogins means that a login has several of these other calls. Their timeouts could add up until the device gives up. In that case
+// prioritySession goes first, to finish the logins that have begun.
 func order(longLogins bool) [priorities]priority {
 	var all [priorities]priority
 	for p := range priorities {
@@ -80,8 +85,8 @@ func (p priority) String() string {
 	return [priorities]string{"session", "authorize", "authenticate", "connect", "late_logins", "publish", "events", "early_ack", "other"}[p]
 }
 
-// share returns how many calls in flight are guaranteed to a priority at a provider with this limit, even if other calls fill the limit.
-// So no priority starves, and none is blocked by a hook that hangs.
+// share returns how many calls of this priority may always be in flight at a provider, even if other calls have used up the provider's
+// concurrency limit. This keeps a busy or hanging hook from starving the other priorities.
 func (p priority) share(limit int) int {
 	switch p {
 	case prioritySession, priorityAuthenticate, priorityConnect:
@@ -116,11 +121,11 @@ func (p priority) class() class {
 	}
 }
 
-// lateLogins remembers the logins whose latest call has expired after queueing. EMQX still calls the next hook of such a login, although
-// the login has failed or its device is about to give up. That call gets priorityLateLogin, because in a reconnect storm such calls would
-// take most of the capacity from logins that can succeed.
+// lateLogins remembers the logins whose latest call has expired after queueing. Such a login has failed, or its device is about to give up,
+// but EMQX still calls its next hook. In a reconnect storm, these useless calls would take most of the capacity from logins that can
+// succeed. So they get the low priorityLateLogin.
 type lateLogins struct {
-	current, previous map[loginStep]bool // The expected next calls, in two generations.
+	current, previous map[loginStep]bool // The expected next calls. tick moves current to previous, and so forgets old entries.
 	rotatedAt         time.Time
 }
 
@@ -129,7 +134,7 @@ type loginStep struct {
 	hook   hook.Hook
 }
 
-// lateLoginMemory is how long the next call of a login is expected. It also bounds the maps, because only queued calls are added.
+// lateLoginMemory is the minimum time for which the next call of a late login is expected.
 const lateLoginMemory = time.Second
 
 // expired records which call will follow the expired one.

@@ -24,10 +24,10 @@ type providerSet struct {
 	byID        map[balancer.EndpointID]*provider
 	connections map[*grpcrelay.Provider]struct{} // including those of removed providers that still have calls
 	unfit       []balancer.EndpointID            // Scratch buffer of pick: the providers to skip.
-	stalledAt   time.Time                        // When othersStalled was last true.
-	poolChanged <-chan struct{}                  // The result of pool.Changed at the latest syncDrains.
+	stalledAt   time.Time                        // When the providers last seemed to be stalled together; see othersStalled.
+	poolChanged <-chan struct{}                  // From pool.Changed. It tells syncDrains when to look at the pool again.
 	stopping    bool
-	woken       bool // see wake
+	woken       bool // The queued calls are to be retried.
 }
 
 // provider is an endpoint of the pool with its current connection. Earlier connections stay open until their calls have ended.
@@ -55,9 +55,9 @@ type provider struct {
 	recheckedAt    time.Time // When it last got OnProviderLoaded again after UNAVAILABLE or UNIMPLEMENTED.
 	err            error     // why it is not connected
 
-	// The results of OnProviderLoaded, with which each EMQX node asks for the provider's hooks. loads is reset with the connection.
-	// interests and specs have the registered hooks by version, and are kept.
-	loads     []load // by node.slot
+	// Each EMQX node calls OnProviderLoaded to ask which hooks the provider wants. loads has the state of these calls on conn. interests and
+	// specs have the wanted hooks, indexed by protocol version, and survive a reconnect.
+	loads     []load // Indexed by node.slot, the number of the EMQX node.
 	interests [hook.V3 + 1]*hook.Interest
 	specs     [hook.V3 + 1][]hook.Spec
 
@@ -67,21 +67,21 @@ type provider struct {
 
 	unimplemented map[string]bool // The paths, other than hooks, that got UNIMPLEMENTED on conn.
 
-	// The calls in flight.
+	// The numbers of calls in flight.
 	byClass      [classes]int
 	byShareGroup [priorities]int
 	hookCalls    int
 
-	maxCalls           int // The endpoint's MaxConnections, or 0.
-	limit              limit
-	paces              [hookSlots]pace
-	answeredCallSentAt time.Time // When the most recently answered hook call was sent.
+	maxCalls           int             // The endpoint's MaxConnections, or 0.
+	limit              limit           // The adaptive limit on calls in flight.
+	paces              [hookSlots]pace // The recent response time of each hook.
+	answeredCallSentAt time.Time       // When the most recently answered hook call was sent.
 
 	totalCalls    uint64
 	latency       time.Duration // moving average
 	failuresInRow [hookSlots]uint8
 	lastFailure   callFailure
-	trial         trial
+	trial         trial // The progress of its test after an ejection.
 	trialNode     *node // The node whose OnProviderLoaded is in flight to test an ejected provider, or nil.
 
 	loggedNoValue [hookSlots]bool // A response without a value was logged for this hook.
@@ -158,13 +158,13 @@ func sameEndpoints(a, b []balancer.Member) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// resetSlot clears one node's entry in every provider's loads. An OnProviderLoaded in flight is kept, unless the node is gone (freed).
-func (s *providerSet) resetSlot(slot int, freed bool) {
+// resetSlot clears one node's entry in every provider's loads. An OnProviderLoaded in flight is kept, unless the node is gone.
+func (s *providerSet) resetSlot(slot int, nodeIsGone bool) {
 	for _, p := range s.all {
 		for len(p.loads) <= slot {
 			p.loads = append(p.loads, load{})
 		}
-		if freed || p.loads[slot].state != loadInFlight {
+		if nodeIsGone || p.loads[slot].state != loadInFlight {
 			p.loads[slot] = load{}
 		}
 	}

@@ -9,18 +9,19 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// callQueue has the calls of one priority that wait for a provider (gRPC server), oldest first.
+// callQueue is a list of the gRPC calls of one priority that are waiting for a provider (gRPC server), oldest first.
 type callQueue struct {
 	first, last *call
 	length      int
-	// newestFirst switches from FIFO to LIFO, because under overload the oldest call would expire at the provider. It is set when a call
-	// expires after queueing, until the queue is empty. Switching earlier would sacrifice calls while providers catch up after a pause.
+	// newestFirst makes the queue LIFO. Under overload, the oldest call has too little time left, and would expire at the provider. A long
+	// queue alone is not overload, because providers may be catching up after a pause. So newestFirst is set only when a call that was
+	// queued has expired. It is cleared when the queue is empty.
 	newestFirst bool
 }
 
 func (q *callQueue) switchToNewestFirst() { q.newestFirst = q.length > 0 }
 
-// head returns the call whose turn it is.
+// head returns the call to send first.
 func (q *callQueue) head() *call {
 	if q.newestFirst {
 		return q.last
@@ -28,7 +29,7 @@ func (q *callQueue) head() *call {
 	return q.first
 }
 
-// after returns the call whose turn follows that of c.
+// after returns the call to send after c.
 func (q *callQueue) after(c *call) *call {
 	if q.newestFirst {
 		return c.prev
@@ -66,8 +67,8 @@ func (q *callQueue) remove(c *call) {
 // maxMisses ends a pass over a queue when this many calls in a row have found no provider.
 const maxMisses = 256
 
-// sendWaiting tries to send the queued calls and notifications, by priority. It skips a queue for which no provider has capacity, and gives
-// up after maxMisses. With tryAll, as at every tick, it skips no queue, and maxMisses applies only to notifications.
+// sendWaiting tries to send the queued calls and notifications, by priority. It leaves a queue when no provider has capacity, or after
+// maxMisses. The periodic tick sets tryAll, which tries every call regardless; maxMisses then applies only to notifications.
 func (d *dispatcher) sendWaiting(tryAll bool) {
 	d.providers.woken = false
 	d.sendShares()
@@ -147,8 +148,8 @@ func (d *dispatcher) hasQueuedHooks() bool {
 	return slices.ContainsFunc(d.waiting[:priorityGeneral], func(q callQueue) bool { return q.length > 0 })
 }
 
-// expireForHandover fails the old calls in newestFirst queues early, if their connection is about to be handed over in an upgrade. They
-// would only wait for their deadline, and a connection that always has such a call could never be handed over.
+// expireForHandover lets an upgrade proceed under overload. A connection cannot be handed to the next process while it has a queued call,
+// and in a newestFirst queue the old calls just wait for their deadline. So such calls fail early if their connection awaits the handover.
 func (d *dispatcher) expireForHandover() {
 	for p := range d.waiting {
 		q := &d.waiting[p]

@@ -19,7 +19,8 @@ type backlog struct {
 	measuredAt time.Time
 }
 
-// A measurement visits every client that has notifications. With many of them it is made less often, because it holds up the loop.
+// Measuring the backlog visits every MQTT client that has notifications, and blocks the event loop meanwhile. With more than largeBacklog
+// such clients, it is done only once per largeBacklogInterval.
 const (
 	largeBacklog         = 4096
 	largeBacklogInterval = time.Second
@@ -48,7 +49,7 @@ func (ns *notificationQueue) backlog(now time.Time, previous backlog) backlog {
 	oldest := now.UnixNano()
 	for _, q := range ns.byClient {
 		n := q.first
-		// Only a success ends an outage, so it stays active after its notifications were dropped. Hence the check of n.failed.
+		// A hook's outage lasts until a delivery succeeds, even if the failed notifications are long gone. Report it only while one is queued.
 		if n.failed && !s.Failing {
 			s.Failing = ns.outages.active(now, n.hook)
 		}

@@ -9,10 +9,11 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// A proxy in front of a provider (hook server) keeps its connection open while the provider is unreachable, and answers UNAVAILABLE. A
-// running provider can answer the same, so the status alone does not show an outage. So if a hook whose response EMQX acts on gets this
-// status, the provider is rechecked: it gets OnProviderLoaded, EMQX's request for the list of hooks, again. If that fails too, it is an
-// outage, and calls wait as they do after a lost connection.
+// This file detects the outage of a provider (hook server) behind another proxy. That proxy keeps the connection open, and answers
+// UNAVAILABLE. But a running provider can return the same status for a single call.
+//
+// To tell the two apart, mqedge rechecks the provider: it repeats OnProviderLoaded, EMQX's request for the list of hooks. If that fails
+// too, it is an outage, and calls wait as they do after a lost connection. Only hooks whose response EMQX acts on trigger a recheck.
 
 // recheckEvery is the minimum time between two rechecks of a provider.
 const recheckEvery = time.Second
@@ -39,7 +40,7 @@ func (d *dispatcher) recheckTried(c *call) bool {
 	return ifOutage.again && d.anyTriedIn(c, loadInFlight, loadFailed)
 }
 
-// recheck repeats the OnProviderLoaded of every node, because the provider behind a proxy may also have lost what it knew of them.
+// recheck repeats the OnProviderLoaded of every EMQX node, because the provider may have restarted and forgotten the nodes.
 func (l *loader) recheck(p *provider) {
 	if !p.ready || time.Since(p.recheckedAt) < recheckEvery {
 		return
@@ -64,7 +65,7 @@ func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
 	q.remove(c)
 	c.awaitsRecheck = false
 	if inOutage {
-		c.sends, _ = retry(c.sends, failedSend{cause: causeOutage}) // Only for the counts. recheckTried has checked that a retry is allowed.
+		c.sends, _ = retry(c.sends, failedSend{cause: causeOutage}) // Count the retry; recheckTried has allowed it.
 		c.tried, c.exhausted = c.tried[:0], false
 	}
 	if c.exhausted {
@@ -75,7 +76,7 @@ func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
 	return true
 }
 
-// anyTriedIn reports whether, at any provider that has failed the call, the calling node's OnProviderLoaded is in one of the states.
+// anyTriedIn looks at the providers that have failed c. It reports whether the OnProviderLoaded of c's node has one of the states at any.
 func (d *dispatcher) anyTriedIn(c *call, states ...loadState) bool {
 	return slices.ContainsFunc(d.providers.all, func(p *provider) bool {
 		return p.ready && slices.Contains(c.tried, p.id) && slices.Contains(states, p.lastLoadState(c.node))

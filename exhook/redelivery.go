@@ -9,15 +9,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
+// A notification is a hook call that mqedge has already acknowledged to EMQX, and must now deliver to a provider (hook server) by itself.
+// It is dropped after a few failed attempts. Attempts do not count during an outage, in which all notifications of a hook fail; see
+// [outages].
+
 const (
-	// baseRetryDelay is doubled for each counted attempt.
+	// baseRetryDelay is the pause before a retry. It is doubled for each failed attempt that has counted.
 	baseRetryDelay = 200 * time.Millisecond
-	// outageRetries is how many notifications of a hook are retried per tick during an outage (see [outages]), to detect its end.
+	// outageRetries is how many notifications of a hook are retried in each tick (100 ms) of an outage, to detect its end.
 	outageRetries = 2
 )
 
-// handleResponse ends an attempt to deliver a notification, which is a hook call that mqedge has already acknowledged to EMQX. The
-// notification is removed after a success, and otherwise scheduled for a retry or dropped.
+// handleResponse ends an attempt. It removes the notification after a success, and otherwise schedules a retry or drops it.
 func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Response) {
 	p, now := n.provider, time.Now()
 	n.queue.inFlight = false
@@ -48,7 +51,7 @@ func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Respons
 	ns.paused = append(ns.paused, n.queue)
 }
 
-// classify decides how a response affects the health of the provider (hook server).
+// classify decides how a response affects the health of the provider.
 func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrelay.Response) result {
 	p := n.provider
 	res := result{kind: resultRejected, code: r.Code, text: r.Text}
@@ -60,7 +63,7 @@ func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrela
 		res.kind = resultInconclusive
 	default:
 		res.fromProvider = isHandlerError(r.Code) || r.Code == codes.ResourceExhausted
-		// Retries during an outage are unlimited, so they must not eject a provider whose other hooks work.
+		// An outage causes endless retries. If they counted as failures, they could eject a provider whose other hooks work.
 		probesOutage := n.failed && ns.outages.active(now, n.hook)
 		if probesOutage || p.responsive() || ns.providers.merelyBusy(p, n.hook, r.Code, r.Took) {
 			res.kind = resultTolerated
@@ -74,13 +77,13 @@ func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrela
 	return res
 }
 
-// recordFailedSend updates the provider's limit and ns.outages after a failed attempt, and returns its cause.
+// recordFailedSend updates the provider's concurrency limit and ns.outages after a failed attempt, and returns the cause of the failure.
 func (ns *notificationQueue) recordFailedSend(now time.Time, n *notification, r grpcrelay.Response) cause {
 	switch {
 	case r.Unprocessed:
 		return causeUnsent
 	case r.Code == codes.ResourceExhausted && n.refusals < maxUnprocessed && n.provider.limit.reduceAfterRefusal(n.load):
-		n.refusals++ // Refusals are limited, because this status can also mean that the message is too large.
+		n.refusals++ // This status may also mean that the message is too large, so it must not be retried for ever.
 		return causeRefused
 	case !transient(r.Code):
 		return causeStatus
@@ -95,7 +98,7 @@ func (ns *notificationQueue) recordFailedSend(now time.Time, n *notification, r 
 	return causeStatus
 }
 
-// tick moves the queues whose retry is due from ns.paused to ns.ready.
+// tick resumes deliveries whose retry is due. Each MQTT client has its own queue, which waits in ns.paused after a failure.
 func (ns *notificationQueue) tick(now time.Time) {
 	ns.memory.Settle()
 	var retries [hookSlots]int

@@ -9,8 +9,9 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// refuse answers a hook call that exceeds a size or memory limit (see [grpcrelay.Call.Refused]), of which only the beginning was kept. The
-// call gets the response of Hooks.OnFailure, or is acknowledged and dropped if its hook is in Hooks.EarlyAck. It logs once a minute.
+// refuse answers a hook call from EMQX whose request exceeds a size or memory limit; see [grpcrelay.Call.Refused]. Only the beginning of
+// the request was kept, so it cannot be forwarded. EMQX gets the fallback response that Hooks.OnFailure configures. A hook that mqedge
+// always acknowledges itself (Hooks.EarlyAck) is acknowledged and dropped instead. refuse logs at most one warning a minute.
 func (d *dispatcher) refuse(c *call) {
 	c.hook, c.class = c.method.Hook, classOf(c.method.Hook)
 	c.truncated = hook.RepairTruncated(c.rpc.Message())

@@ -10,8 +10,11 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// registration has, for one protocol version, the hooks that providers (hook servers) have registered and the list that was last sent to
-// EMQX. Both come from responses to OnProviderLoaded, with which an EMQX node asks which hooks to call.
+// An EMQX node loads its hooks by calling OnProviderLoaded, and then calls only the hooks in the response. Each provider (hook server)
+// registers its hooks in its own response, and mqedge sends the node the union. If the providers' hooks change later, the node's list is
+// out of date. That difference is called drift.
+
+// registration has the providers' hooks and the list that was last sent to EMQX, for one version of ExHook.
 type registration struct {
 	known       bool        // merged is valid: a provider has registered its hooks, perhaps before a restart.
 	merged      []hook.Spec // The union of all providers' hooks.
@@ -22,12 +25,12 @@ type registration struct {
 	restored    bool           // merged was restored from a saved state.
 	assumed     *hook.Interest // The hooks assumed for a provider that has not responded yet.
 
+	// What has been logged already, so that warnings are not repeated.
 	loggedDrift          string
 	loggedSubstituteOnly []hook.Spec
 }
 
-// hookTable merges the hooks that providers have registered, and finds drift: differences from the lists that the EMQX nodes have loaded.
-// It belongs to the event loop.
+// hookTable merges the hooks that providers have registered, and finds drift. It belongs to the event loop.
 type hookTable struct {
 	rules        *rules
 	log          *eventLog
@@ -71,8 +74,8 @@ func (t *hookTable) merge(providers []*provider) {
 	t.reportDrift()
 }
 
-// assumeCompatibleHooks uses the hooks of the compatible version if none are known for version v. Otherwise a node that is upgraded while
-// the provider that checks passwords is unreachable would accept every client.
+// assumeCompatibleHooks uses the hooks of the compatible version (v2 for v3, or the reverse) if none are known for v. A node may be
+// upgraded to v while the provider that checks passwords is unreachable. Without these hooks, that node would accept every client.
 func (t *hookTable) assumeCompatibleHooks(v hook.Version) {
 	other, negotiable := t.rules.alternative(v)
 	if reg, from := &t.versions[v], &t.versions[other]; negotiable && from.known && !reg.known {
@@ -81,7 +84,7 @@ func (t *hookTable) assumeCompatibleHooks(v hook.Version) {
 	}
 }
 
-// assumeInterests prepares what a provider is assumed to want before it responds: the remembered hooks, or else all.
+// assumeInterests sets the hooks that are assumed for a provider until it responds: those from the saved state, or else all hooks.
 // Assuming none would let EMQX skip a provider's decision.
 func (t *hookTable) assumeInterests() {
 	for v := hook.V1; v <= hook.V3; v++ {
@@ -93,8 +96,8 @@ func (t *hookTable) assumeInterests() {
 	}
 }
 
-// mayWant reports whether a provider has registered the hook of a call, or is assumed to if it has not registered any yet. A provider that
-// lacks the node's version is assumed to want every hook, because a state saved by an earlier mqedge release omits its hooks.
+// mayWant reports whether a provider may want a call. Until the provider has registered its hooks, the assumed hooks decide. If it lacks
+// the node's ExHook version, it may want every hook, because earlier mqedge releases did not save the hooks of such providers.
 func (t *hookTable) mayWant(p *provider, need *requirements) bool {
 	if i := p.interests[need.version]; i != nil {
 		return i.Wants(need.hook, need.topic)
@@ -129,7 +132,7 @@ func (t *hookTable) recordResponse(n *node, specs []hook.Spec, providers []*prov
 	t.setLatestResponse(n.version, specs)
 }
 
-// answeredElsewhere implements [Upstream.NodeGotList].
+// answeredElsewhere records that another mqedge process has sent a node its list of hooks; see [Upstream.NodeGotList].
 func (t *hookTable) answeredElsewhere(n *node, l Load) {
 	specs, _ := t.loadedResponse(n.version)
 	current := n.broker.Known(specs)
@@ -304,8 +307,8 @@ func (t *hookTable) restore(versions map[hook.Version]hook.Answers) {
 	t.assumeInterests()
 }
 
-// restoreSent restores the saved list of each node that has not loaded its hooks through this process. With only the latest list, a node's
-// drift would vanish as soon as another node loaded the current hooks.
+// restoreSent restores each node's own saved list, unless the node has loaded its hooks through this process. Otherwise driftOf would use
+// lastSent for the node, and its drift would be hidden as soon as another node loaded the current hooks.
 func (t *hookTable) restoreSent(s hook.State) {
 	for _, saved := range s.Nodes.All() {
 		n := t.nodes.byName[saved.Version][saved.Broker.Node]

@@ -8,13 +8,15 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// Behind a proxy, a provider (hook server) can be replaced by one of another ExHook version while its connection stays open. So
-// UNIMPLEMENTED in response to a hook has two possible meanings: the version has changed, or the provider has registered a hook that it
-// does not implement. To tell them apart, the provider is rechecked: it gets OnProviderLoaded again, which negotiates the version. The call
-// waits for the result. It fails if the version is confirmed, and is sent again otherwise.
+// If a provider (hook server) answers a hook's gRPC call with UNIMPLEMENTED, there are two possible causes:
+//   - The provider has registered a hook that it does not implement.
+//   - The provider is behind a proxy, and was replaced by a server for another ExHook version while the connection stayed open.
+//
+// To tell them apart, mqedge "rechecks" the provider: it sends OnProviderLoaded again, which negotiates the version. The hook's call waits
+// meanwhile. If the version is unchanged, the call fails. Otherwise it is sent again.
 
-// confirmationTime is how long a recheck or a successful call confirms the version. A confirmation must expire, because it may have come
-// from one of the last old servers behind the proxy.
+// confirmationTime is how long the provider's version is trusted after a recheck or a successful call. It is limited because the servers
+// behind a proxy may be replaced one by one, and an old server may have answered.
 const confirmationTime = 10 * time.Second
 
 // versionCheck identifies the recheck that a call waits for after UNIMPLEMENTED. The zero value means that there is none.
@@ -25,8 +27,8 @@ type versionCheck struct {
 
 func (v versionCheck) pending() bool { return v.provider != nil }
 
-// needsRecheck reports whether UNIMPLEMENTED for a hook is a reason to recheck the version. The first one always is. Later ones are not
-// while the version is confirmed, because a hook that is really not implemented would otherwise cause one recheck after another.
+// needsRecheck reports whether to recheck the version after hook h got UNIMPLEMENTED. A hook's first failure always causes a recheck. Later
+// failures do so only after confirmationTime. Otherwise a hook that is really not implemented would cause endless rechecks.
 func (s *versionState) needsRecheck(now, recheckedAt time.Time, h hook.Hook, sentAs hook.Version) bool {
 	confirmedAgo := min(now.Sub(recheckedAt), now.Sub(s.succeededAt[sentAs]))
 	return !s.rechecked[h] || confirmedAgo >= confirmationTime
@@ -49,7 +51,7 @@ func (l *loader) checkVersion(now time.Time, p *provider, need *requirements, se
 	if p.versions.needsRecheck(now, p.recheckedAt, need.hook, sentAs) {
 		l.recheck(p)
 	}
-	// Rechecks are rate-limited, and another call may have started one. So what counts is whether OnProviderLoaded is in flight.
+	// The call waits only if a recheck is running. l.recheck may have skipped it (a rate limit), or another call may have started it.
 	if p.loadState(need.node) != loadInFlight {
 		return false
 	}
@@ -78,7 +80,7 @@ func (d *dispatcher) resumeAfterVersionCheck(q *callQueue, c *call) bool {
 	switch {
 	case !confirmed:
 		d.send(c)
-	case d.rules.onFailure[c.hook] == hook.Deny: // The provider has rejected the request, and only this fallback applies to a rejection.
+	case d.rules.onFailure[c.hook] == hook.Deny: // The provider has rejected the request. on_failure applies then only if it is deny.
 		d.fail(c, c.code, c.text)
 	default:
 		c.rpc.Fail(c.code, c.text)

@@ -14,7 +14,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// result is the classified outcome of one attempt to call a provider (gRPC server). It decides how the provider's health is affected.
+// A provider (gRPC server) that keeps failing is ejected, and then gets no more calls. But a call can also fail because of its request, a
+// short deadline or overload. This file decides which failures count against the provider.
+
+// result is the classified outcome of one attempt to call a provider.
 type result struct {
 	kind         resultKind
 	fromProvider bool // The status came from the provider, not from grpcrelay.
@@ -35,8 +38,8 @@ const (
 	resultRejected
 	// resultFailed is a failure of the provider. It counts towards an ejection.
 	resultFailed
-	// resultTolerated is a failure that operators see, but that does not count towards an ejection, which would make matters worse. For
-	// example, ejecting a provider that is merely busy would overload the others.
+	// resultTolerated is a failure that is reported to operators, but does not count towards an ejection. For example, ejecting a provider
+	// that is merely busy would overload the others.
 	resultTolerated
 )
 
@@ -68,7 +71,7 @@ func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result
 		}
 		res.code, res.text = codes.DeadlineExceeded, "a hedged call to another hook server was answered first"
 	case o.FromProvider && o.Code == codes.DeadlineExceeded && c.wasQueued:
-		// The provider's deadline timer may fire before grpcrelay's, although the call has spent its time in the queue.
+		// The provider has reported the timeout, but the call may have spent most of its time in mqedge's queue.
 		res.kind = c.classifyTimeout(o.Took)
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
 		res.kind = c.classifyTimeout(o.Took)
@@ -168,7 +171,7 @@ func (d *dispatcher) fail(c *call, code codes.Code, text string) {
 	if c.truncated != nil {
 		request = c.truncated
 	}
-	// EMQX 4.3 ignores a denial and publishes the message in the response, so that message needs its payload.
+	// EMQX 4.3 publishes the MQTT message that the response contains, even after a denial. The response must then include the payload.
 	needsPayload := c.method.Version == hook.V1 && (c.node == nil || !strings.HasPrefix(c.node.broker.Version, "4.4"))
 	answer, ok := hook.AppendFallback(d.scratch[:0], c.hook, d.rules.onFailure[c.hook], request, needsPayload)
 	if needsPayload && c.truncated != nil && c.hook == hook.MessagePublish {
@@ -187,6 +190,7 @@ func (d *dispatcher) fail(c *call, code codes.Code, text string) {
 	}
 }
 
+// maxScratch is the size of the largest response buffer that is kept for reuse.
 const maxScratch = 64 << 10
 
 // record updates the provider's counters and health with the result of an attempt, and ends the attempt's lease. The outcome
@@ -212,15 +216,15 @@ func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *ba
 		if *inRow < maxConsecutive {
 			*inRow++
 		}
-		// A provider that hangs is ejected directly, because timeouts take so long that few fit into the pool's FailTimeout, and each of
-		// them may refuse a device.
+		// The pool ejects after enough failures within FailTimeout. Timeouts may be too slow to reach that count, and each may cost a device
+		// its login. So a provider that hangs is ejected at once, as is one that fails during its [trial].
 		hangs := *inRow == maxConsecutive && res.code == codes.DeadlineExceeded && took >= minBlameTime
 		if h != hook.None && (hangs || p.trial.includes(took)) {
 			p.trial.begin()
 			lease.Eject(failure{res.code, res.text})
 			return
 		}
-		// A single kind of request that a provider cannot handle must not eject it, so such failures count only if they come in a row.
+		// A provider may fail only for certain requests, and work otherwise. Such failures count only if they come in a row.
 		mayDependOnRequest := res.fromProvider && res.code != codes.Unavailable || res.code == codes.DeadlineExceeded
 		if mayDependOnRequest && *inRow < maxConsecutive {
 			lease.Done(balancer.Broken)

@@ -7,19 +7,25 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
+// This file decides whether a gRPC call is sent again after it has failed at a provider (gRPC server). Settings.Retries normally limits the
+// resends. Some failures do not use up a retry, and have the limits below instead.
+//
+// An outage is a time in which the providers cannot be reached, and calls wait for their return. A notification is a hook call that mqedge
+// has already acknowledged to EMQX, and delivers later.
+
 const (
-	// maxUnprocessed limits the resends of a call that no provider (gRPC server) has processed, in case one refuses every call on every
-	// connection. It is high because a burst needs many connections if the provider takes only a few calls on each.
+	// maxUnprocessed limits the resends of a call that no provider has processed. It is high because a provider may accept only a few calls
+	// per connection. The last call of a burst is then turned away many times.
 	maxUnprocessed = 64
 	// maxOutages limits the resends of a call because of an outage. The request itself may be what crashes providers.
 	maxOutages = 3
-	// maxDeliveries limits the failed attempts of a notification (an early-acknowledged call) outside an outage.
+	// maxDeliveries limits the failed attempts of a notification outside an outage.
 	maxDeliveries = 3
 )
 
-// sends counts how often a call was sent. Each send increments counted, and [retry] undoes that if the send does not use up a retry.
+// sends counts how often a call was sent. Each send increments counted, and [retry] decrements it if the send does not use up a retry.
 type sends struct {
-	counted     int  // The sends that use up Settings.Retries, including a hedge.
+	counted     int  // The sends that use up Settings.Retries, including a hedge (a parallel send to a second provider).
 	unprocessed int  // The uncounted sends that no provider has processed.
 	outages     int  // How often the call has started again because of an outage.
 	repeatable  bool // The hook is idempotent, or no provider has processed the latest send.
@@ -32,8 +38,8 @@ const (
 	causeStatus        cause = iota // The provider responded with an error status.
 	causeFault                      // Its response was invalid, or it reset the stream.
 	causeLost                       // The connection broke after the call was sent.
-	causeRefused                    // The provider has not processed the call, but its connection takes others.
-	causeUnsent                     // The provider has not processed the call, because the connection was ending or the version was wrong.
+	causeRefused                    // The provider has not processed the call, but its connection is still usable.
+	causeUnsent                     // The provider has not processed the call: the connection was ending, or the ExHook version was wrong.
 	causeOverBudget                 // There was no memory for the response.
 	causeUnimplemented              // The provider does not implement a method that is not a hook.
 	causeOutage                     // The providers have an outage; see recheck.go, and outage.go for notifications.
@@ -61,9 +67,9 @@ func causeOf(h hook.Hook, o *grpcrelay.Outcome, res *result) cause {
 type failedSend struct {
 	cause       cause
 	code        codes.Code
-	hook        hook.Hook // It is None for the calls of other services.
-	early       bool      // The call is a notification: mqedge has already acknowledged it to EMQX.
-	failedTrial bool      // The provider is on [trial] after an ejection, and is at fault.
+	hook        hook.Hook // None for an ordinary gRPC call.
+	early       bool      // The call is a notification.
+	failedTrial bool      // The call was testing a provider that had been ejected, and the provider failed; see [trial].
 	replaceable bool      // Another provider may take the call. It matters for causeRefused and causeUnimplemented.
 	retries     int       // Settings.Retries.
 	providers   int       // The number of providers. It matters for causeOutage.
@@ -75,9 +81,8 @@ type retryDecision struct {
 	avoid bool // It does not go to the same provider, now or later.
 }
 
-// retry decides whether a call is sent again, and returns its new counts. Nothing else repeats a call, except for one hedge of an
-// idempotent hook. The deadline of the call ends all retries. An acknowledged notification has no deadline, and is sent again without limit
-// for as long as no provider processes it or an outage lasts.
+// retry decides whether a call is sent again, and returns its new counts. The call's deadline ends all retries. A notification has no
+// deadline, so it is resent for as long as no provider processes it or an outage lasts.
 func retry(s sends, f failedSend) (sends, retryDecision) {
 	unprocessed := f.cause == causeRefused || f.cause == causeUnsent
 	switch {
@@ -89,7 +94,7 @@ func retry(s sends, f failedSend) (sends, retryDecision) {
 		return s, retryDecision{again: worthwhile && s.counted < maxDeliveries, avoid: !unprocessed}
 	case f.cause == causeUnimplemented: // avoid is not needed, because markUnimplemented excludes the provider for this method.
 		return s, retryDecision{again: f.replaceable}
-	case f.cause == causeOutage: // The call gets its retries back. It may discover the outage once at each provider.
+	case f.cause == causeOutage: // The call gets its retries back. The limit is raised because each provider may report the same outage.
 		s.counted = 0
 		s.outages++
 		return s, retryDecision{again: s.repeatable && s.outages <= maxOutages+f.providers}
@@ -99,14 +104,14 @@ func retry(s sends, f failedSend) (sends, retryDecision) {
 	switch {
 	case f.cause == causeRefused && f.hook == hook.None:
 		return s, retryDecision{again: s.counted <= f.retries, avoid: true}
-	case unprocessed: // The provider may get it on its next connection, or once more on this one if no other can replace it.
+	case unprocessed: // A provider that has refused the call gets a second chance only if no other provider can replace it.
 		s.counted--
 		s.unprocessed++
 		return s, retryDecision{again: s.unprocessed <= maxUnprocessed, avoid: f.cause == causeRefused && (s.unprocessed > 1 || f.replaceable)}
 	case !s.repeatable || f.cause == causeOverBudget:
 		return s, retryDecision{avoid: true}
 	case f.cause == causeLost && f.retries > 0 && s.outages < maxOutages:
-		// When all providers stop at once, the call would otherwise fail before it could wait for their return.
+		// This may be the start of an outage. If all providers stop at once, the call must keep its retries to wait for their return.
 		s.counted--
 		s.outages++
 		return s, retryDecision{again: s.counted <= f.retries}

@@ -2,8 +2,12 @@ package exhook
 
 import "time"
 
-// round collects the calls that a provider (hook server) has finished, for one adjustment of its concurrency [limit]. A call's delay is its
-// time beyond the provider's [baseline]. Its load is the number of hook calls in flight when it was sent.
+// mqedge limits the concurrent calls to each provider (hook server), so that calls do not queue there until they time out ("expire"). It
+// adjusts that [limit] after each round, which is a batch of finished calls. This file measures a round.
+//
+// A call's delay is how much longer it took than usual; see [baseline]. Its load is the number of calls in flight when it was sent.
+
+// round sums up the calls of the current round.
 type round struct {
 	began            time.Time
 	calls            int
@@ -17,13 +21,14 @@ type round struct {
 }
 
 const (
-	// A round needs enough calls that one of them is likely to be quick, and enough time that a short stall does not delay them all.
+	// The smallest delay in a round is taken as the queueing time. So a round needs enough calls to include one with little work, and must
+	// last long enough that a short stall does not delay all of them.
 	roundCalls = 12
 	roundTime  = 100 * time.Millisecond
-	// An enforced limit may let few calls pass, so after enforcedRoundTime fewer calls are enough.
+	// While a provider is overloaded, its limit is enforced, and few calls may pass. After enforcedRoundTime, a round then needs fewer calls.
 	enforcedRoundCalls = 3
 	enforcedRoundTime  = time.Second
-	// Calls expire in clusters, so a round in which some have expired lasts at least this long to measure their proportion.
+	// Calls expire in bursts. To measure their true proportion, a round with expired calls lasts at least expiryRoundTime.
 	expiryRoundTime = time.Second
 
 	// toleratedDelay is the normal value of [measurement.tolerance]. A login makes up to five calls, and each may be delayed that much.
@@ -92,15 +97,15 @@ type measurement struct {
 // workTime is the average time of a call without the queue.
 func (m measurement) workTime() time.Duration { return m.took - m.delay }
 
-// tolerance is the longest delay that does not count as congestion. It is higher for slow or widely varying calls. It is capped at half of
-// the time between workTime and the timeout, or at minToleratedDelay if that is more.
+// tolerance is the longest delay that does not count as congestion. It is higher for slow or widely varying calls, and lower for calls
+// that have little time to spare before their timeout.
 func (m measurement) tolerance() time.Duration {
 	spare := m.allowed - m.workTime()
 	return min(max(toleratedDelay, m.workTime()/2, m.spread*3/2), max(spare/2, minToleratedDelay))
 }
 
-// targetTime is the call duration that a reduced limit aims at. It uses only 7/8 of workTime, so for slow calls it is less than workTime.
-// That corrects a baseline which was measured while other processes kept a queue at the provider.
+// targetTime is the call duration that a reduced limit aims at: the work plus a short queue. It counts only 7/8 of workTime, because
+// workTime may be too high. That happens if the baseline was measured while other processes kept a queue at the provider.
 func (m measurement) targetTime() time.Duration {
 	return m.workTime()*7/8 + min(toleratedDelay, m.tolerance())/2
 }

@@ -54,7 +54,8 @@ func (u *Upstream) tick() {
 	u.providers.syncEndpoints(now, len(u.nodes.slots))
 	u.providers.syncDrains()
 	for _, p := range u.providers.all {
-		full := p.hookCalls >= p.limit.size // The limit is then needed even if no call is queued, because it diverts calls to other providers.
+		// A provider at its concurrency limit causes no queue if others take its calls. The limit still counts as being in use.
+		full := p.hookCalls >= p.limit.size
 		p.limit.tick(now, full || u.dispatcher.hasQueuedHooks())
 		u.loader.sendUnloads(p, now)
 		if u.providers.maintain(p, now) {
@@ -79,7 +80,7 @@ func (u *Upstream) tick() {
 }
 
 // settled reports whether ticks may slow down: there are no calls or notifications, every provider has answered OnProviderLoaded, and no
-// node's connection is being watched (see node.loadConn).
+// EMQX node's connection is being watched for a close right after OnProviderLoaded (see node.loadConn).
 func (u *Upstream) settled() bool {
 	return u.dispatcher.calls == 0 && u.notifications.length == 0 &&
 		!slices.ContainsFunc(u.status.Load().Providers, func(p ProviderStatus) bool { return !p.Loaded }) &&
@@ -137,8 +138,8 @@ func (u *Upstream) restoreState() {
 	u.do(func() { u.applyState(state) })
 }
 
-// applyState applies a saved state where nothing newer is known. The state is ignored if the upstream handled hooks in the previous
-// process, but no longer does.
+// applyState restores the saved hooks and EMQX nodes, without overwriting what this process has already learnt. It does nothing if the
+// upstream is no longer configured to handle hooks.
 func (u *Upstream) applyState(s hook.State) {
 	if !u.hooksAware {
 		return
@@ -151,7 +152,7 @@ func (u *Upstream) applyState(s hook.State) {
 	u.hooks.merge(u.providers.all)
 }
 
-// saveState has the state file written if the state has changed.
+// saveState queues a changed state for writing.
 func (u *Upstream) saveState() {
 	if u.stateChanged && u.rules.stateFile != "" {
 		u.stateChanged = false

@@ -2,9 +2,13 @@ package exhook
 
 import "github.com/mqedge/mqedge/balancer"
 
-// Each queue of calls is guaranteed a share of the calls in flight at a provider (gRPC server), so that higher priorities cannot starve it;
-// see [priority.share]. A call within its share may exceed the provider's adaptive [limit], but not its fixed capacity, which HTTP/2
-// streams, MaxConnections and [Limits] set. So when capacity is scarce, the queues below their share are served before the top queue.
+// gRPC calls that no provider (hook server) can take yet wait in queues, one for each [priority]. This file keeps the higher priorities
+// from starving the lower ones. Each priority is guaranteed a share of a provider's calls in flight; see [priority.share]. The steps of a
+// login have one share together, and so form a share group. Every other priority is a group by itself.
+//
+// A provider has two bounds: an adaptive [limit], and a fixed capacity that HTTP/2 streams, MaxConnections and [Limits] set. A call within
+// its share may exceed the adaptive limit, but never the capacity. If the highest priority took all free capacity, no share could be
+// honoured. So when capacity is scarce, the priorities that are below their share are served first.
 
 // capacity is how many calls a provider can have in flight, and how many more it can take.
 type capacity struct{ total, free int }
@@ -25,8 +29,8 @@ func (s *providerSet) capacity(p *provider, c class) capacity {
 	return fixed
 }
 
-// belowShare reports whether a priority has less than its share at a provider. It is false if the provider has no free capacity, or more
-// than the waiting calls could use.
+// belowShare reports whether a priority has less than its share at a provider whose capacity is scarce. Scarce means that some capacity is
+// free, but no more than the number of waiting calls.
 func (s *providerSet) belowShare(p *provider, prio priority, waiting int) bool {
 	if !p.ready {
 		return false
@@ -35,8 +39,8 @@ func (s *providerSet) belowShare(p *provider, prio priority, waiting int) bool {
 	if p.limit.enforced {
 		usable.total = min(usable.total, p.limit.size)
 	}
-	contested := usable.free > 0 && usable.free <= waiting
-	return contested && p.byShareGroup[prio.shareGroup()] < prio.share(usable.total)
+	scarce := usable.free > 0 && usable.free <= waiting
+	return scarce && p.byShareGroup[prio.shareGroup()] < prio.share(usable.total)
 }
 
 // sendShares sends queued calls of the priorities that are below their share. It serves the share groups round-robin, because a provider
@@ -80,7 +84,7 @@ func (d *dispatcher) sendForShare(prio priority) bool {
 	return true
 }
 
-// sendForShare is like [dispatcher.sendForShare], for the next early-acknowledged notification.
+// sendForShare is like [dispatcher.sendForShare], for the next notification, which is a call that mqedge has already acknowledged.
 func (ns *notificationQueue) sendForShare(waiting int) bool {
 	q := ns.ready.first
 	if q == nil || ns.hold.applies(q.key) {

@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// An EMQX node sends no OnProviderUnloaded when it crashes, and may send it to another process when it stops. So nodes that make no calls
-// are eventually forgotten. If such a node still runs, its next call adds it again, but its list of hooks is then unknown.
+// mqedge does not always learn that an EMQX node is gone. A node that crashes sends no OnProviderUnloaded, and a node that stops may send
+// it to another mqedge process. This file therefore forgets nodes that have made no hook call for a long time. If such a node still runs,
+// its next call adds it again, but its list of hooks is then unknown.
 
 const (
 	// maxSilence is how long a node is remembered without a call.
 	maxSilence = 7 * 24 * time.Hour
-	// saveCallsEvery bounds how much older than a node's last call the time in the state file can be.
+	// saveCallsEvery is how often the time of a busy node's last call is written to the state file.
 	saveCallsEvery = time.Hour
 )
 
@@ -36,8 +37,8 @@ func (r *nodeRegistry) saveLastCalls() {
 	r.stateChanged()
 }
 
-// forgetSilent drops the nodes that have made no call for maxSilence. A node that lacks its hooks stays, because it cannot call them. So
-// does the most recently active node with hooks, because hook servers register their hooks only in response to a node's OnProviderLoaded.
+// forgetSilent drops the nodes that have made no call for maxSilence. It keeps nodes that lack their hooks, because those cannot make
+// calls. It also keeps the most recently active node: mqedge needs one OnProviderLoaded request to ask hook servers for their hooks.
 func (r *nodeRegistry) forgetSilent(now time.Time) {
 	withHooks := slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool { return n.hooks == HooksMissing })
 	if len(withHooks) == 0 {

@@ -5,12 +5,12 @@ import "time"
 // StallTime is how long calls must wait without any progress until [Status].Stalled is set.
 const StallTime = 30 * time.Second
 
-// stall detects that calls are queued while no call begins or ends at any provider (gRPC server), as when streams fill max_connections.
-// The age of the oldest call would not show that, because clients may give up after a few seconds and retry.
+// stall detects a stuck upstream: gRPC calls are queued, but no call begins or ends at any provider (gRPC server). For example, endless
+// streams may have used up max_connections. It watches the providers' counters, because each queued call may give up after a few seconds.
 type stall struct {
-	sent                uint64 // The calls sent and in flight at all providers, when either number last changed.
-	inFlight            int
-	firstWait, lastWait time.Time // When queued calls were first and last seen since then.
+	sent                uint64    // The calls sent to all providers so far.
+	inFlight            int       // The calls in flight at all providers.
+	firstWait, lastWait time.Time // When queued calls were first and last seen since those numbers changed.
 }
 
 // observe takes each new status, and reports whether the upstream is stalled.

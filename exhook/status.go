@@ -11,8 +11,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Status is a snapshot of an upstream for the API and the metrics. It is refreshed every 100 ms unless the upstream is idle. It must not be
-// changed. Its lists are never nil, except Unserved. A provider is a gRPC server, and it registers the hooks that it wants to get.
+// Status is a read-only snapshot of an upstream for the API and the metrics. It is refreshed every 100 ms unless the upstream is idle. Its
+// lists are never nil, except Unserved.
+//
+// A provider is a gRPC server behind mqedge, and registers the hooks that it wants. An EMQX node loads that list with OnProviderLoaded.
 type Status struct {
 	Name         string           `json:"-"`
 	Providers    []ProviderStatus `json:"-"`             // The API shows each provider with its endpoint.
@@ -20,13 +22,13 @@ type Status struct {
 	Hooks        []HookStatus     `json:"hooks"`         // The hooks that were called or registered.
 	Drift        []DriftStatus    `json:"drift"`         // The nodes whose loaded hooks differ from the registered ones.
 	Waiting      int              `json:"waiting"`       // calls that wait for a provider
-	EarlyWaiting int              `json:"early_waiting"` // calls that are acknowledged early and not delivered yet
-	Queues       []QueueStatus    `json:"queues"`        // by priority; a large early_ack queue is measured once a second
+	EarlyWaiting int              `json:"early_waiting"` // calls that mqedge has acknowledged to EMQX, but not delivered yet
+	Queues       []QueueStatus    `json:"queues"`        // In order of priority. A large early_ack queue is measured only once a second.
 
 	Relay grpcrelay.Stats `json:"-"` // Counts of refused calls and of clients' protocol errors.
 	// Stalled is true if calls have waited for [StallTime], and none has begun or ended at a provider meanwhile.
 	Stalled bool `json:"-"`
-	// Unserved has the configured hooks whose response EMQX acts on, but that no provider registers.
+	// Unserved has the configured hooks that no provider registers. It lists only hooks whose response EMQX acts on.
 	Unserved []hook.Hook `json:"-"`
 
 	expiredOthers uint64
@@ -68,7 +70,7 @@ type NodeStatus struct {
 	Calls    uint64 `json:"calls"`
 
 	Hooks  NodeHooks `json:"hooks"`
-	Reason string    `json:"reason"` // why they are missing or partial
+	Reason string    `json:"reason"` // Why the node's hooks are missing or partial.
 }
 
 // DriftStatus is how the hooks that a node knows of differ from those that providers register.
@@ -173,7 +175,7 @@ func (p *ProviderStatus) addReason(text string) {
 
 const waitsForLoaded = "has not answered OnProviderLoaded yet"
 
-// reason returns why a provider is not connected, or the progress of its [trial], or "".
+// reason returns why a provider is not connected. For a connected one, it returns the progress of its [trial] after an ejection, or "".
 func (p *provider) reason(now time.Time) string {
 	switch {
 	case p.ready:

@@ -7,10 +7,9 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// A substitute is a provider (hook server) that lacks an EMQX node's version of ExHook, but has the compatible one (v2 for v3, or the
-// reverse); see versions.go. It works like a backup server: it gets only the calls that no provider of the node's own version can take.
-// That is decided for each call, so a pool never switches as a whole. A substitute's hooks are kept under the node's version, where calls
-// look them up.
+// An EMQX node may speak ExHook v3 while a provider (hook server) speaks only v2, or the reverse. mqedge can convert calls between these
+// versions (versions.go), and such a provider is then a "substitute". It works like a backup server: it gets a call only if no provider of
+// the node's own version can take that call. The hooks that a substitute registers are stored under the node's version, not its own.
 
 // implements reports whether the provider takes the calls of a version without conversion.
 func (p *provider) implements(v hook.Version) bool { return p.serves(v) && !p.versions.isSubstitute(v) }
@@ -27,15 +26,15 @@ func (s *providerSet) onStandby(p *provider, need *requirements) bool {
 	})
 }
 
-// inServiceFor reports whether a provider takes the calls of a node, or is about to take them again. A short pause, as for a recheck or for
-// a new connection after GOAWAY, is no reason to send calls to a substitute.
+// inServiceFor reports whether a provider takes the calls of a node, or will again in a moment. A short pause is no reason to use a
+// substitute. For example, the provider may be reconnecting after GOAWAY, or answering a repeated OnProviderLoaded.
 func (s *providerSet) inServiceFor(p *provider, n *node) bool {
 	state := p.lastLoadState(n)
 	resuming := (p.ready || p.renewing) && state <= loadInFlight && p.availabilityWhileUnready(shortWait) == busy
 	return (state == loadSucceeded || resuming) && s.pool.InUse(p.id)
 }
 
-// versionInUse returns the version in which providers get the calls of a node. If both are in use, it is the node's own.
+// versionInUse returns the version in which providers get the calls of a node. If some get v2 and others v3, it returns the node's version.
 func (s *providerSet) versionInUse(n *node) hook.Version {
 	v := s.rules.loadedAs(n.version)
 	hasSubstitute := slices.ContainsFunc(s.all, func(p *provider) bool { return p.versions.isSubstitute(v) })
@@ -56,8 +55,8 @@ func (s *providerSet) standbyReason(p *provider, nodes []*node) string {
 	return ""
 }
 
-// hooksFor returns the hooks that a provider adds to those of version v. A substitute adds its hooks like any other provider, because it
-// may be the only one that checks passwords. Hooks that do not exist in the version in which it is called are skipped.
+// hooksFor returns the hooks that p contributes to the list for nodes of version v. A substitute contributes too, because it may be the
+// only provider that checks passwords. It cannot contribute a hook that its own version lacks.
 func (p *provider) hooksFor(v hook.Version) []hook.Spec {
 	if !p.versions.isSubstitute(v) {
 		return p.specs[v]

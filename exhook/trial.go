@@ -12,10 +12,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// trial restores a provider (hook server) that was ejected for failing calls. A health check is no proof that it works again, because gRPC
-// libraries answer one even if all handlers are stuck. So after a successful probe the provider has to pass these steps:
+// trial gradually returns a provider (hook server) to service after it was ejected for failing calls. A health check does not prove that
+// the provider works again, because gRPC libraries answer it even if all handlers are stuck. So the provider must also pass these steps:
 //
-//  1. It answers OnProviderLoaded, which needs a handler and concerns no client. That ends its ejection.
+//  1. It answers a copy of an EMQX node's OnProviderLoaded call. That call runs a handler, but affects no client. The ejection then ends.
 //  2. It answers idempotent hooks, one at a time. If it fails or is slow, another provider answers the client.
 //  3. It answers any hooks, one at a time.
 //
@@ -31,13 +31,13 @@ const (
 	trialCalls           = 10 // The calls of steps 2 and 3 together.
 	// maxIdempotentWait ends step 2 if too few idempotent hooks (authenticate and authorize) are called.
 	maxIdempotentWait = 10 * time.Second
-	// minTrialHedge plus twice the provider's latency is the time after which an idempotent hook is also sent to a second provider.
+	// During a trial, an unanswered idempotent hook is also sent to a second provider after minTrialHedge plus twice the usual latency.
 	minTrialHedge = 200 * time.Millisecond
 )
 
 func (t *trial) begin() { *t = trial{active: true, began: time.Now()} }
 
-// includes reports whether a call that has just ended after this time was sent during the trial.
+// includes reports whether a call that has just ended was sent during the trial. took is the call's duration.
 func (t *trial) includes(took time.Duration) bool {
 	return t.active && took <= time.Since(t.began)
 }
@@ -67,7 +67,7 @@ func (l *loader) beginTrial(p *provider) {
 		return
 	}
 	at := slices.IndexFunc(l.nodes.all, func(n *node) bool { return n.unloadedAt.IsZero() && p.unloads[n.broker.Node] == nil })
-	if at < 0 { // there is no OnProviderLoaded to repeat
+	if at < 0 { // No EMQX node has an OnProviderLoaded that could be repeated, so skip step 1.
 		p.trial.begin()
 		lease.Done(balancer.Served)
 		return

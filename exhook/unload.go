@@ -12,8 +12,8 @@ import (
 // unload is an OnProviderUnloaded, with which an EMQX node announces that it has removed its hooks. mqedge has already answered it, and has
 // yet to deliver it to one provider (hook server).
 //
-// A provider handles calls concurrently, so sending them in order is not enough. The unload waits for the response to the
-// node's previous OnProviderLoaded, and the next OnProviderLoaded waits for the response to the unload.
+// A provider must process a node's loads and unloads in order, but it handles calls concurrently. So the unload waits for the response to
+// the node's previous OnProviderLoaded, and the next OnProviderLoaded waits for the response to the unload.
 type unload struct {
 	node     *node
 	request  []byte // shared between providers; read-only
@@ -42,7 +42,7 @@ func (l *loader) handleProviderUnloaded(rpc *grpcrelay.Call, m hook.Method, name
 	now := time.Now()
 	l.log.add(slog.LevelInfo, "an EMQX node is unloading its hooks", "node", n.broker.Node)
 	for _, p := range l.providers.all {
-		// A provider that is reconnecting may have got OnProviderLoaded on its previous connection.
+		// A provider that is reconnecting may have received OnProviderLoaded on its previous connection.
 		knowsNode := p.loads[n.slot].state != loadNotSent || !p.ready && p.serves(l.rules.loadedAs(n.version))
 		if !knowsNode || p.unloads[n.broker.Node] != nil {
 			continue
@@ -56,7 +56,7 @@ func (l *loader) handleProviderUnloaded(rpc *grpcrelay.Call, m hook.Method, name
 	}
 }
 
-// releaseUnload is called when the node's OnProviderLoaded has ended at the provider.
+// releaseUnload lets a held unload be sent, because the node's OnProviderLoaded has ended at the provider.
 func (p *provider) releaseUnload(n *node) {
 	if u := p.unloads[n.broker.Node]; u != nil {
 		u.held = false

@@ -6,8 +6,8 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// unserved returns the hooks that the operator has configured and whose response EMQX acts on, but that no provider (hook server) has
-// registered. It returns nil until all providers have registered, because the last one may register any hook. Topics are not compared.
+// unserved returns the configured hooks that no provider (hook server) has registered. Only hooks whose response EMQX acts on count, and
+// their topic filters are ignored. The result is nil until all providers have registered, because the last one may register any hook.
 func (t *hookTable) unserved(nodes []*node) []hook.Hook {
 	var registered, listed []hook.Hook
 	for _, n := range nodes {
@@ -22,7 +22,7 @@ func (t *hookTable) unserved(nodes []*node) []hook.Hook {
 	return slices.DeleteFunc(slices.Compact(listed), func(h hook.Hook) bool { return slices.Contains(registered, h) })
 }
 
-// decidingHooks returns those hooks of specs that the node knows, and on whose response it acts.
+// decidingHooks returns the hooks in specs that the EMQX node supports and whose response it acts on, such as client.authenticate.
 func decidingHooks(n *node, specs []hook.Spec) []hook.Hook {
 	var hooks []hook.Hook
 	for _, s := range n.broker.Known(specs) {

@@ -15,9 +15,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// Upstream balances gRPC calls across the endpoints of one pool, which are called providers. Its parts do the work, as events of one
-// [grpcrelay.Group] in an event loop. Except for NodesOf and AdoptNodes, its exported methods may be called from any goroutine, but not
-// from within the group.
+// Upstream balances gRPC calls across the endpoints of one pool, which are called providers.
+//
+// The work is done in an event loop, by the callbacks (events) of one [grpcrelay.Group]. These never overlap, and so need no locks. NodesOf
+// and AdoptNodes must be called from such an event. The other exported methods may be called from anywhere else.
 type Upstream struct {
 	name           string
 	hooksAware     bool // Settings.Hooks is set, so EMQX's ExHook calls get special handling.
@@ -26,7 +27,7 @@ type Upstream struct {
 	observed       func() // see Options.Observed
 	inheritedState []byte // Options.State; used by Run only
 
-	// These belong to the loop. Each part refers only to the parts above it.
+	// Only the event loop uses these. Each component refers only to those above it.
 	group         *grpcrelay.Group // nil before Run
 	rules         *rules
 	nodes         *nodeRegistry
@@ -47,7 +48,7 @@ type Upstream struct {
 	status    atomic.Pointer[Status]
 }
 
-// New makes an upstream, but starts nothing. Its group must be made with the result of [Upstream.Relay].
+// New makes an upstream, but starts nothing. The caller must create the [grpcrelay.Group] with the options from [Upstream.Relay].
 func New(o Options, loop Loop) *Upstream {
 	r := newRules(o.Settings)
 	log := &eventLog{logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), upstream: o.Name, pool: o.Pool, lines: make(chan logLine, 256)}
@@ -85,7 +86,7 @@ func New(o Options, loop Loop) *Upstream {
 	return u
 }
 
-// Relay returns the options for the group of this upstream. Unset options may be added.
+// Relay returns the options for this upstream's [grpcrelay.Group]. The caller may fill in the unset fields.
 func (u *Upstream) Relay() grpcrelay.Options {
 	// NeedsHeader is set because EMQX 4.3 to 5.0 overlook a trailers-only response, and wait for their whole timeout. Their calls can
 	// reach an upstream without Hooks too.
@@ -99,8 +100,8 @@ func (u *Upstream) Relay() grpcrelay.Options {
 	return o
 }
 
-// isEssential reports whether a method may use the memory that the budget reserves for hooks, because EMQX needs it to admit or authorize
-// clients. That also applies in an upstream without Hooks, which may pass calls on to an upstream with Hooks.
+// isEssential reports whether EMQX needs a method to admit or authorize clients. Such calls may use the memory that the budget reserves
+// for hooks. That also applies in an upstream without Hooks, which may pass calls on to an upstream with Hooks.
 func isEssential(path string) bool {
 	m, known := hook.ParseMethod(path)
 	return known && (classOf(m.Hook) == deciding || m.Hook.Class() == hook.Loading)
@@ -130,8 +131,8 @@ func (u *Upstream) Configure(s Settings) {
 	})
 }
 
-// Drain waits until all acknowledged notifications are delivered and no call is in progress. Then it drains the
-// connections to providers. Drain the connections of clients first. It returns ctx's error if that ends earlier.
+// Drain waits until all acknowledged notifications are delivered and no call is in progress. Then it drains the connections to
+// providers. If ctx ends first, it returns ctx's error. The caller must have drained the connections of clients before.
 func (u *Upstream) Drain(ctx context.Context) error {
 	idle := make(chan struct{})
 	if !u.do(func() { u.idleWaiters = append(u.idleWaiters, idle) }) {

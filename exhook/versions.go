@@ -10,22 +10,23 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Versions 2 and 3 of the ExHook protocol are compatible: a call is converted from one to the other by changing only its path. Unless
-// Hooks.CallAs sets the version, it is negotiated with each provider (hook server). The provider first gets an EMQX node's OnProviderLoaded
-// in the node's own version. If it responds with UNIMPLEMENTED, it gets the request again in the compatible version.
+// An EMQX node and a provider (hook server) may speak different versions of ExHook, EMQX's gRPC protocol for hooks. Versions 2 and 3 are
+// compatible: mqedge converts a call from one to the other by changing only its path.
 //
-// A provider that accepts only the compatible version is called a substitute for the node's version. See substitutes.go for the calls that
-// it gets, and renegotiate.go for how a change of version is noticed.
+// Unless the setting Hooks.CallAs fixes the version, mqedge negotiates it with each provider. It sends the node's first call,
+// OnProviderLoaded, in the node's own version. If the provider responds with UNIMPLEMENTED, mqedge repeats the call in the other version.
+//
+// A provider that accepts only the other version is called a substitute. See substitutes.go for the calls that it gets, and renegotiate.go
+// for how a change of version is noticed.
 
 // versionState is what is known about the protocol versions of one provider. Each OnProviderLoaded negotiates again, so this state is
 // neither saved nor handed over. The first two arrays are indexed by version, and the third by hook.
 type versionState struct {
-	substitute  [hook.V3 + 1]bool      // The provider takes the calls of this version only in the compatible one.
+	substitute  [hook.V3 + 1]bool      // Calls of this version must be converted for the provider.
 	succeededAt [hook.V3 + 1]time.Time // When a call that was sent in this version last succeeded.
-	rechecked   [hookSlots]bool        // The version was rechecked after this hook got UNIMPLEMENTED, and the hook has not succeeded since.
+	rechecked   [hookSlots]bool        // UNIMPLEMENTED for this hook has caused a new negotiation. A success of the hook clears it.
 }
 
-// isSubstitute reports whether the calls of version v must be converted for the provider.
 func (s *versionState) isSubstitute(v hook.Version) bool { return s.substitute[v] }
 
 // calledAs returns the version in which the provider gets the calls of version v.
@@ -44,8 +45,9 @@ func (r *rules) alternative(v hook.Version) (hook.Version, bool) {
 }
 
 // negotiate sends a node's OnProviderLoaded to a provider in the offered version, and does not wait for the response. Callers offer the
-// preferred version, which is the node's own unless Hooks.CallAs replaces it. If the provider lacks that, negotiate calls itself once more
-// with the alternative. Only the final response is passed to handleLoadResponse, and releases a held OnProviderUnloaded.
+// preferred version: Hooks.CallAs, or else the node's own. If the provider lacks that version, negotiate calls itself with the alternative.
+//
+// Only the final response is passed to handleLoadResponse. An OnProviderUnloaded of the node waits until then; see releaseUnload.
 func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
 	conn, preferred, callAs := p.conn, l.rules.loadedAs(n.version), l.rules.callAs
 	return l.callIn(p, hook.Method{Version: offered, Hook: hook.ProviderLoaded}, n.request, func(r grpcrelay.Response) {
