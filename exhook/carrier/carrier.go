@@ -3,8 +3,8 @@
 // that arrive from clients, such as EMQX nodes, and from providers, which are the gRPC servers. Package edge creates one Carrier for each
 // gRPC upstream.
 //
-// All events of an upstream happen in that one loop, one event at a time, so the upstream needs no locks. Each turn of the loop ends with
-// one write for each connection. For example, ten responses that become ready for an EMQX connection in the same turn cost one system call.
+// All events of an upstream happen in that one loop, one event at a time, so the upstream needs no locks. Each turn (iteration) of the
+// loop ends with one write for each connection. Ten responses that become ready for a connection in the same turn cost one system call.
 //
 // Start with carrier.go. downstream.go serves a client's connection, and handover.go passes that connection to the next process in an
 // upgrade. link.go and pipe.go carry the calls that a route sends to a different upstream.
@@ -31,11 +31,11 @@ type Carrier struct {
 	budget    *budget.Budget
 	calls     *grpcrelay.Group
 	streams   relay.Group
-	clients   map[*downstream]bool            // belongs to the loop
-	handovers map[*downstream]pendingHandover // belongs to the loop
-	shutdowns []chan struct{}                 // Closed when no client is left. Non-nil from Shutdown on. Belongs to the loop.
+	clients   map[*downstream]bool            // Only the loop uses it.
+	handovers map[*downstream]pendingHandover // Only the loop uses it.
+	shutdowns []chan struct{}                 // Closed when no client is left. Non-nil from Shutdown on. Only the loop uses it.
 	pacer     *beat.Pacer
-	ticking   bool // A tick was requested since the last one. Belongs to the loop
+	ticking   bool // A call of tick is pending. Only the loop uses it.
 }
 
 // tickEvery is the interval at which deadlines are checked while there are calls. With the loop's own, slower ticks, the response to an
@@ -111,7 +111,7 @@ func (c *Carrier) notifyIfNoClients() {
 }
 
 // Add takes ownership of a client's connection, as [relay.Group].Add does, and serves its calls. gate admits and routes each call, and may
-// be nil. If it names a destination, that must be a [Destination]. Transferred bytes are added to counters. done is called once, when the
+// be nil. It may only route to a [Destination]. Transferred bytes are added to counters. done is called once, when the
 // connection is closed, unless it is handed over to the next process; it must not block. The pair is a [relay.StreamPair].
 func (c *Carrier) Add(client net.Conn, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
 	d := &downstream{carrier: c, gate: gate, counters: counters, done: done}

@@ -19,7 +19,7 @@ type downstream struct {
 	stream   grpcrelay.Writer
 	client   *grpcrelay.Client
 	gate     grpcrelay.Gate     // may be nil
-	links    map[*Carrier]*link // to other upstreams; belongs to the loop
+	links    map[*Carrier]*link // Pass on the calls that are routed to other upstreams. Only the loop uses them.
 	counters *relay.Counters
 	done     func(relay.Result)
 
@@ -114,8 +114,8 @@ func (d *downstream) Close(reason relay.Reason) {
 	}
 }
 
-// CloseGracefully implements [relay.Pair]. It closes the connection in the next pause between calls, without a time limit: EMQX
-// waits for its whole timeout if a call is cut off, and calls have deadlines of their own. Use Close to close at once.
+// CloseGracefully implements [relay.Pair]. It closes the connection once no call is in progress, because EMQX waits for its whole timeout
+// if a call is cut off. It ignores the time limit, since calls have their own deadlines.
 func (d *downstream) CloseGracefully(reason relay.Reason, _ []byte, _ time.Duration) {
 	if d.setReason(reason) {
 		d.carrier.streams.Do(func() { d.client.Drain() }) // d.client is set by then, because the loop runs Add's event first.

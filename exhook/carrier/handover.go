@@ -56,7 +56,7 @@ func (c *Carrier) endTurn() {
 			if time.Now().Before(pending.deadline) {
 				continue
 			}
-		case grpcrelay.HandoverStreaming: // A stream may never end, so the connection stays in this process.
+		case grpcrelay.HandoverStreaming: // A streaming call might run forever, so do not wait for it.
 		}
 		if detached == nil {
 			d.client.CancelHandover()
@@ -76,7 +76,7 @@ func (d *downstream) detach() (*relay.DetachedStream, relay.Stay) {
 	if err != nil {
 		return nil, relay.StaysBusy
 	}
-	// The type assertion is safe: only a link has no relay.Stream, and links are never handed over.
+	// The type assertion is safe: d.stream has another type only for a [link], and links are never handed over.
 	detached, stays := relay.DetachStream(d.stream.(relay.Stream), d.client.CancelHandover)
 	if detached != nil {
 		detached.Saved.Handler = state.Bytes()

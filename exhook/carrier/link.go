@@ -9,13 +9,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// A client's connection belongs to one upstream, but a route may send some of the client's calls to a second upstream. For example, one
-// gRPC connection can carry calls for the upstreams "orders" and "billing". The second upstream may run in a different event loop, so the
-// first upstream must not touch its state.
+// A client's gRPC connection belongs to one upstream (group of servers), but a route may send some of its calls to a second upstream. For
+// example, one connection can carry calls for the upstreams "orders" and "billing". The second upstream may run in a different event loop,
+// so the first upstream must not touch its state.
 //
 // Such calls therefore pass through a link, which is an HTTP/2 connection in memory. To the first upstream, the link looks like a
-// connection to a provider. To the second upstream, the link looks like a connection from a client. So the upstreams share no state, and
-// flow control, limits and deadlines need no special case.
+// connection to a provider (gRPC server). To the second upstream, the link looks like a connection from a client. So the upstreams share no
+// state, and flow control, limits and deadlines need no special case.
 
 // Destination is the upstream that a route has chosen for a call, if that is not the upstream of the client's connection. The connection's
 // [grpcrelay.Gate] returns the Destination when it admits the call.
@@ -43,7 +43,7 @@ func (d *downstream) linkTo(other *Carrier) *link {
 	}})
 	near.handler = &providerConn{Provider: l.provider}
 	// The far end gets its handler in the destination's loop. That happens before the first bytes arrive there, because the near end
-	// writes only at the end of this turn.
+	// writes only at the end of this loop's current iteration.
 	other.streams.Do(func() {
 		far.handler = (&downstream{carrier: other, counters: new(relay.Counters), done: func(relay.Result) {}}).begin(far)
 	})
@@ -71,9 +71,8 @@ func (l *link) sendWaiting() {
 	}
 }
 
-// dispatcher is the handler of a carrier's grpcrelay group. It wraps the handler of the carrier's upstream, and hides from that handler the
-// calls that go through a link. The destination upstream chooses the provider for such a call and retries the call, so nothing is left to
-// decide here. The group passes the response from the link on to the client.
+// dispatcher sends each call that has a [Destination] through its link, and passes all other calls to the upstream's own Handler. That
+// Handler never hears of a linked call: the destination chooses the provider and retries, and package grpcrelay relays the response.
 type dispatcher struct{ grpcrelay.Handler }
 
 func (d dispatcher) Call(c *grpcrelay.Call) {
