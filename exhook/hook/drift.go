@@ -46,8 +46,8 @@ func find(specs []Spec, name string) (Spec, bool) {
 	return Spec{}, false
 }
 
-func uncoveredTopics(topics, by []string) []string {
+func uncoveredTopics(topics, filters []string) []string {
 	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool {
-		return slices.ContainsFunc(by, func(b string) bool { return covers(b, t) })
+		return slices.ContainsFunc(filters, func(filter string) bool { return covers(filter, t) })
 	})
 }

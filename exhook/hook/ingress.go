@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// EMQX 6.3 added message.ingress without a new version of the protocol. So among nodes that speak v3, only the version of EMQX
-// tells which may be offered the hook. A node that gets a name it does not know refuses all hooks.
+// EMQX 6.3 added the hook message.ingress, but kept version v3 of the ExHook protocol. An older node that is offered this hook refuses all
+// hooks. The list of hooks for a node must therefore depend on its EMQX release.
 
 func (h Hook) existsIn(v Version) bool { return h != MessageIngress || v == V3 }
 
@@ -20,8 +20,9 @@ func (b Broker) Known(specs []Spec) []Spec {
 	return older
 }
 
-// Complete returns a hook server's response to this node's OnProviderLoaded. If the node is too old for message.ingress, it adds that hook
-// from the server's previous list. A server that also works without mqedge omits the hook for an old node, but wants it from newer nodes.
+// Complete returns all hooks that a hook server wants, given its response to this node's OnProviderLoaded. A server may omit
+// message.ingress when it responds to an old node, and still want it from newer nodes. So for an old node, Complete copies that hook from
+// the server's previous list.
 func (b Broker) Complete(response, previous []Spec) []Spec {
 	if _, ingress := splitIngress(response); len(ingress) > 0 || b.knowsIngress() {
 		return response

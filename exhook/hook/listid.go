@@ -2,7 +2,8 @@ package hook
 
 import "github.com/cespare/xxhash/v2"
 
-// ListID is a hash of a list of hooks with their topic filters. Different versions of mqedge compare it, so it must not change.
+// ListID is a hash of a list of hooks with their topic filters. Different versions of mqedge compare ListIDs, so the algorithm must not
+// change.
 type ListID uint32
 
 // IDOf returns the ID of a result of [Merge].

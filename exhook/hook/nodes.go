@@ -26,7 +26,8 @@ type Broker struct {
 	Description string // "EMQX"
 }
 
-// Loaded is the saved state of an EMQX node: its OnProviderLoaded request, which asks for the hooks to call, and whether it has them.
+// Loaded is the saved state of an EMQX node. A node sends OnProviderLoaded to ask which hooks it should call. Loaded keeps that request,
+// and records whether the node has its hooks.
 type Loaded struct {
 	Version Version
 	Broker  Broker
@@ -35,15 +36,15 @@ type Loaded struct {
 
 	Since    time.Time  // When this state was last observed, or zero.
 	Source   netip.Addr // The address that the node calls from, or zero.
-	Unloaded bool       // the node has sent OnProviderUnloaded since
-	Stopped  bool       `json:",omitempty"` // A probe has found it stopped after that.
+	Unloaded bool       // The node has sent OnProviderUnloaded after Request.
+	Stopped  bool       `json:",omitempty"` // The node has unloaded its hooks, and no longer responds to probes.
 
-	// Hooks is the list that the node got, if that differs from [Answers].Known because another node has loaded its hooks later.
+	// Hooks is the list of hooks that this node got. It is set only if it differs from the latest list sent to any node, [Answers].Known.
 	Hooks []Spec `json:",omitempty"`
 }
 
-// Nodes keeps the latest OnProviderLoaded of up to 1000 EMQX nodes. EMQX up to 5.8 sends it only once, but providers
-// that connect later need it. The zero value is ready for use. It is not safe for concurrent use.
+// Nodes keeps the latest OnProviderLoaded of up to 1000 EMQX nodes. EMQX up to 5.8 sends that request only once, but providers that connect
+// later need it too. The zero value is ready for use. Nodes is not safe for concurrent use.
 type Nodes struct {
 	all []Loaded // oldest first
 }
@@ -89,7 +90,7 @@ func CallingNode(m Method, request []byte) Broker {
 	return Broker{Node: string(fields.Node), Version: string(version), Cluster: string(cluster), Description: string(descr)}
 }
 
-// AppendLoadedRequest appends an OnProviderLoaded for a node that is only known from its other calls. It omits uptime,
+// AppendLoadedRequest builds an OnProviderLoaded request for a node whose real request mqedge has never seen. It omits the field uptime,
 // whose type differs between versions.
 func AppendLoadedRequest(dst []byte, b Broker) []byte {
 	info := appendText(nil, brokerVersion, b.Version)

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Redact replaces the values from a hook's request wherever they occur in text, because a hook server may repeat a password in its error.
-// Values of less than three bytes stay, as they would match everywhere.
+// Redact removes possible secrets from text, a hook server's error message, which may repeat a password from the request. It replaces each
+// value of the request that occurs in text with "…". Values of less than three bytes stay, as they would match everywhere.
 func Redact(m Method, request []byte, text string) string {
 	const minLength = 3
 	props := m.Hook.properties()

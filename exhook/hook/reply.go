@@ -7,6 +7,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
+// This file builds the responses that mqedge sends to EMQX in place of a provider (hook server), and checks the responses of providers.
+// A hook that decides something, such as client.authenticate, responds with the protobuf message ValuedResponse.
+
 // EmptySuccess is the response to a [Notifying] hook: a message of length 0. EMQX treats a response without any message as an error.
 const EmptySuccess = ""
 
@@ -26,7 +29,7 @@ const (
 	denyPublishHeader = "\x42\x16\x0a\x0dallow_publish\x12\x05false" // Message.headers["allow_publish"] = "false"
 )
 
-// Fallback is the response that the operator has chosen for a call that no provider (hook server) answers.
+// Fallback is the response that the operator has chosen for a call that no provider answers.
 type Fallback uint8
 
 const (
@@ -71,9 +74,10 @@ func Neutral(h Hook) (string, bool) {
 // AppendFallback appends the response to a call that no provider answered. It returns false, and dst unchanged, for
 // Error, for fallbacks that ParseFallback rejects, and if a publish cannot be denied because its request is malformed.
 //
-// Allow is CONTINUE, so EMQX asks other exhook servers as well. Deny is final. A publish is denied by returning its
-// message with the header allow_publish set to "false". EMQX 4.3 ignores the header and publishes the returned message,
-// so it needs the payload; for other versions withPayload should be false, to save time.
+// Allow is CONTINUE, so EMQX asks other exhook servers as well. Deny is final.
+//
+// A publish is denied by returning its message with the header allow_publish set to "false". withPayload says whether that message
+// includes the payload. Set it only for EMQX 4.3, which ignores the header and publishes the returned message.
 func AppendFallback(dst []byte, h Hook, f Fallback, request []byte, withPayload bool) ([]byte, bool) {
 	switch {
 	case f == Ignore && h != ProviderUnloaded:
@@ -140,7 +144,7 @@ var (
 )
 
 // CheckReply returns why EMQX will not act on a provider's response, or nil. After ErrNoValue EMQX logs a warning and
-// continues as after IGNORE. In v1, CONTINUE may lack a value too, because some releases use its number for IGNORE. Nested
+// continues as after IGNORE. In ExHook v1, CONTINUE needs no value, because some EMQX releases use its number for IGNORE. Nested
 // messages are checked for valid field lengths only.
 func CheckReply(m Method, reply []byte) error {
 	switch {
@@ -188,7 +192,7 @@ func checkValued(m Method, reply []byte) error {
 		return ErrType
 	case kind == typeIgnore, valueField == wantField:
 		return nil
-	case m.Hook == MessageIngress: // it takes a message or false, and EMQX itself rejects the message after any other value
+	case m.Hook == MessageIngress: // EMQX acts on any value: unless it is a message, the publish is rejected.
 		return nil
 	case kind == typeContinue && valueField == 0 && m.Version == V1:
 		return nil

@@ -21,17 +21,17 @@ const (
 	maxStateSize = 32 << 20 // bytes
 )
 
-// State is the content of the state file: the lists of hooks, and the EMQX nodes. It must survive a restart of mqedge, because EMQX up to
-// 5.8 never asks for its hooks (OnProviderLoaded) again.
+// State is what mqedge saves in its state file: the lists of hooks, and the EMQX nodes. A node asks for its list of hooks with
+// OnProviderLoaded. EMQX up to 5.8 does not repeat that call when mqedge restarts, so mqedge has to remember it.
 type State struct {
 	Versions map[Version]Answers
 	Nodes    Nodes
 }
 
-// Answers are the hooks of one version.
+// Answers are the lists of hooks for answering OnProviderLoaded in one version of ExHook.
 type Answers struct {
 	Merged []Spec `json:"merged"` // the union of the hooks that the hook servers have registered
-	Known  []Spec `json:"known"`  // last sent to EMQX, which calls them
+	Known  []Spec `json:"known"`  // the list that EMQX was last sent
 }
 
 // StateError names an unusable state file and the remedy.
@@ -52,10 +52,9 @@ type stateFile struct {
 	Format   int                `json:"format"`
 	Versions map[string]Answers `json:"versions"`
 	Nodes    []stateNode        `json:"nodes"`
-	// Ingress has the specs of message.ingress in v3. They are separate because released versions of mqedge reject a file with a
-	// name under Versions that they do not know.
+	// Ingress has the entries for the v3 hook message.ingress. Older versions of mqedge would reject this unknown hook under Versions.
 	Ingress Answers `json:"ingress,omitzero"`
-	// Unloaded has the nodes that have unloaded their hooks. Under Nodes, older versions of mqedge would replay their OnProviderLoaded.
+	// Unloaded has the nodes that have unloaded their hooks. If they were under Nodes, older versions of mqedge would treat them as loaded.
 	Unloaded []stateNode `json:"unloaded,omitempty"`
 }
 

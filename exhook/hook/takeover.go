@@ -3,8 +3,8 @@ package hook
 // disconnectReason is the field number in ClientDisconnectedRequest.
 const disconnectReason = 2
 
-// ReportsTakeover reports whether a hook's request is a client.disconnected for a connection whose session a newer one has taken over. The
-// client is then still connected.
+// ReportsTakeover reports whether a request is a client.disconnected hook that a session takeover has caused. The client is then still
+// online, on a newer connection.
 func ReportsTakeover(h Hook, request []byte) bool {
 	if h != ClientDisconnected {
 		return false

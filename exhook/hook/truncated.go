@@ -6,9 +6,10 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// RepairTruncated turns the beginning of an oversized request into valid protobuf by dropping the incomplete field. If that is field 1,
-// which describes the client or the MQTT message, its complete subfields are kept. So a published message loses its payload, but keeps the
-// identifying fields, which EMQX writes first.
+// RepairTruncated makes valid protobuf from a hook's request that was cut off because it was too large. It drops the incomplete field.
+//
+// Field 1 is an exception, because it describes the client or the MQTT message: its complete subfields are kept. For example, a published
+// message loses its payload, but keeps the identifying fields that EMQX writes before the payload.
 func RepairTruncated(truncated []byte) []byte {
 	complete := completeFields(truncated)
 	num, typ, tagLen := protowire.ConsumeTag(truncated[len(complete):])
