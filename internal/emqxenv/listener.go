@@ -26,7 +26,7 @@ var (
 )
 
 // Listener reads a listener of EMQX 5 and later, such as EMQX_LISTENERS__TCP__DEFAULT. It is configured by one variable for each setting,
-// or by one HOCON object. defaultPort is the port of a listener that exists without any variable, and 0 for other listeners.
+// or by one HOCON object. defaultPort is the port if EMQX creates this listener by default, and otherwise 0.
 func (e Env) Listener(variable string, defaultPort int) Listener {
 	object := e[variable]
 	bind, from := e[variable+"__BIND"], variable+"__BIND"
