@@ -3,7 +3,7 @@
 //
 // Three rules hold for all these files:
 //
-//   - The same content is parsed only once, however many keys name the file and however often the configuration is reloaded.
+//   - The same content is parsed only once, however many settings name the file and however often the configuration is reloaded.
 //   - A parser reserves its memory before it starts. If that memory is not free, the change is postponed, and the component that uses the
 //     file keeps the previous content.
 //   - New clients may not use the memory that the next change will probably need. So an edge that is full of clients can still load a new
@@ -19,7 +19,8 @@ import (
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
-// smallChange is how many bytes a reload or a changed file may use without a reservation. So a small configuration can always be corrected.
+// smallChange is how many bytes a reload or a changed file may use without a reservation. It lets an operator correct a small configuration
+// even when the memory is used up.
 const smallChange = 1 << 20
 
 // Memory is the memory budget of the process, which parsing shares with the clients' connections.
@@ -194,8 +195,8 @@ func (c *Cache) ReserveConfiguration(n int64) error {
 	return c.reserve(n)
 }
 
-// ReserveComponents charges the memory for the listeners, upstreams and endpoints that a reload adds. Later reloads will not need this
-// memory again, so it is kept free only if the reservation fails.
+// ReserveComponents charges the memory for the listeners, upstreams and endpoints that a reload adds. If that fails, the memory is withheld
+// from new clients, so that a retry can succeed.
 func (c *Cache) ReserveComponents(n int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
