@@ -8,7 +8,7 @@ import (
 	"os"
 )
 
-// Cause returns the system's error without the operation and the paths, such as "permission denied". It returns other errors unchanged.
+// Cause returns the system's error without the operation and the paths. It returns other errors unchanged.
 func Cause(err error) error {
 	if e, ok := errors.AsType[*fs.PathError](err); ok {
 		return e.Err
