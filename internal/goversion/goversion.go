@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// Advisory describes a race in net/http's HTTP/2 server, by which one client can crash the process. The panic happens in a goroutine of net/http,
-// where mqedge cannot recover from it, so the connections of all listeners would end.
+// Advisory identifies the bug: a race in net/http's HTTP/2 server, by which one client can crash the process. The panic happens in a
+// goroutine of net/http, where mqedge cannot recover from it, so the connections of all listeners would end.
 const Advisory = "GO-2026-6617"
 
 // Rebuild is a command that builds mqedge with go.mod's toolchain, whichever Go is installed.
