@@ -48,8 +48,8 @@ func bindExclusively(fd int, address unix.Sockaddr) (port int, err error) {
 	}
 }
 
-// Close also calls shutdown(2), which stops the listening even if a forked child still has the socket. It does so after the close, through
-// a duplicate descriptor, so that a blocked Accept returns net.ErrClosed.
+// Close stops listening even if a forked child still has a copy of the socket. That takes shutdown(2). The listener is closed first, so
+// that a blocked Accept returns net.ErrClosed, and shutdown therefore needs a duplicate descriptor.
 func (l listener) Close() error {
 	duplicate, err := l.File()
 	if err != nil { // The listener is closed already, or the process has no file descriptor left.
