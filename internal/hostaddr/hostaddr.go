@@ -1,7 +1,7 @@
 // Package hostaddr lists the IP addresses of this host, and decides whether a given address belongs to this host.
 //
-// Listing and deciding are separate functions, because listing needs system calls, and so most callers reuse a list for a while. The lists
-// contain neither IPv6 zones nor IPv4-mapped addresses.
+// Listing needs system calls, so [IsOwn] takes a list that its caller can reuse. The lists contain neither IPv6 zones nor IPv4-mapped
+// addresses.
 package hostaddr
 
 import (
