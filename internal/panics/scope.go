@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// A panic in the code of one connection should end only that connection. But recovering is unsafe if the panic may have left shared state
+// half changed. This file tells the two cases apart by the functions on the stack.
+
 const (
 	module      = "github.com/mqedge/mqedge/"
 	runFunction = module + "internal/panics.(*Guard).Run"
@@ -24,7 +27,7 @@ const (
 )
 
 // scopes maps prefixes of function names, without the module path, to their scope. The longest matching prefix wins. A function of this
-// module that matches none is shared, so a new package is safe without an entry. The map is read-only.
+// module that matches no prefix counts as shared, which is the safe default. The map is read-only.
 var scopes = map[string]scope{
 	"balancer.(*Search).": perConnection,
 
