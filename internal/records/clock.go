@@ -12,9 +12,9 @@ const (
 
 // clock is a hybrid logical clock. It makes the stamps that order the versions of a record. A stamp is Unix milliseconds << 16 | a counter.
 //
-// In this file, a stamp is "ahead" if it is more than maxClockSkew after the local time. A restored stamp, which an earlier process has
-// saved, can be ahead: either that process's time was wrong, or the local time is wrong now. Such a stamp does not advance the clock,
-// because the other gossip members might then refuse every later write.
+// Records are shared with other hosts, the gossip members. A member refuses a stamp that is "ahead": more than maxClockSkew after its local
+// time. Records are also restored from an earlier process, and their stamps can be ahead if the host's time was or is wrong. The clock does
+// not advance to such a stamp, because the other members might then refuse every later write.
 type clock struct {
 	highest         uint64 // The highest observed stamp that other members will accept.
 	highestRestored uint64 // The highest stamp that was restored.
@@ -36,9 +36,10 @@ func (c *clock) observe(stamp uint64, now time.Time) {
 // isBehind reports whether the local time is more than maxClockSkew behind the latest restored record.
 func (c *clock) isBehind(now time.Time) bool { return isAhead(c.highestRestored, now) }
 
-// admits reports whether a stamp from another member is plausible. stored is the stamp of this store's version of the record, or 0.
-// A stamp that is ahead is refused, except that a stored version which is ahead too must stay replaceable. The limit is then measured
-// from the highest restored stamp instead of the local time.
+// admits reports whether to accept a stamp from another member. stored is the stamp of this store's version of the record, or 0.
+//
+// A stamp that is ahead is normally refused. But if the stored version is ahead itself, nothing could then replace it. In that case, the
+// highest restored stamp stands in for the local time.
 func (c *clock) admits(stamp, stored uint64, now time.Time) bool {
 	if isAhead(stored, now) && !isAhead(stamp, timeOf(c.highestRestored)) {
 		return true
@@ -46,18 +47,18 @@ func (c *clock) admits(stamp, stored uint64, now time.Time) bool {
 	return !isAhead(stamp, now)
 }
 
-// rebaseIfEnding moves Until and Remembered of a restored record to the local time, if its stamp is ahead and they are past or near.
+// rebaseIfEnding lets a restored record expire although the local time has jumped back. It changes only a record whose stamp is ahead. If
+// Until or Remembered was less than endsSoon away when the record was saved, it is recomputed from now.
 //
-// For example, a host stops at noon and restarts with its clock at 1970. A record that had one minute left at noon (by the highest
-// restored stamp) now ends one minute from now, and not decades later. A record that had an hour left is unchanged, so that it ends at
-// the right time once the clock is set.
+// For example, a host stops at noon and restarts with its clock at 1970. A record that had one minute left at noon now ends in one minute,
+// and not decades later. A record that had an hour left is unchanged, so that it ends at the right time once the clock is set.
 func (c *clock) rebaseIfEnding(r Record, now time.Time) Record {
 	if !isAhead(r.Stamp, now) {
 		return r
 	}
 	shifted := func(end time.Time) time.Time {
-		remaining := end.Sub(timeOf(c.highestRestored))
-		sameClockAsStamp := end.After(timeOf(r.Stamp)) // Otherwise the record was written while the clock was already behind.
+		remaining := end.Sub(timeOf(c.highestRestored)) // The highest stamp approximates the time of the save.
+		sameClockAsStamp := end.After(timeOf(r.Stamp))  // Otherwise the record was written while the clock was already behind.
 		if sameClockAsStamp && remaining < endsSoon {
 			return now.Add(remaining)
 		}

@@ -21,8 +21,8 @@ const (
 	MaxSharedLifetime = 30 * 24 * time.Hour
 )
 
-// Record is an entry of the store, such as an operator's drain command. It is either local or shared with the other gossip members. Local,
-// Kind and Key identify it; Stamp and Owner identify its version.
+// Record is an entry of the store, such as an operator's drain command. It is either local, or shared by gossip with the other mqedge
+// processes (members). The fields Local, Kind and Key identify the record, and Stamp and Owner identify its version.
 type Record struct {
 	Kind, Key  string
 	Local      bool      // Local records are a separate namespace that gossip never carries.
@@ -48,7 +48,8 @@ func (r Record) SameVersion(other Record) bool {
 	return r.Stamp == other.Stamp && r.Owner == other.Owner
 }
 
-// Written returns roughly when the record was written. The result is too late if the writer had seen stamps from a fast clock.
+// Written returns roughly when the record was written. A stamp exceeds all stamps that its writer has seen, so the result can be too
+// late if any member's clock is ahead.
 func (r Record) Written() time.Time { return timeOf(r.Stamp) }
 
 // Host returns the owner's host name. A member's name has the form HOST~STARTTIME.

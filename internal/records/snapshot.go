@@ -32,7 +32,7 @@ type savedRecord struct {
 }
 
 // Snapshot returns all records as JSON, including the ended and deleted records that the store still remembers. It is for the state file
-// and for the next process in an upgrade. Only an upgrade may set withSecrets.
+// and for the next process in an upgrade. Only an upgrade may set withSecrets, because secrets must not be written to a file.
 func (s *Store) Snapshot(now time.Time, withSecrets bool) []byte {
 	all, _ := s.Since(0, now)
 	saved := snapshot{Format: snapshotFormat, Records: make([]savedRecord, 0, len(all))}
@@ -118,9 +118,10 @@ func (s *Store) Behind(now time.Time) time.Duration {
 	return timeOf(s.clock.highestRestored).Sub(now)
 }
 
-// AwaitsClock reports whether r must not be gossiped until the local clock has been set. That is so while the local clock is
-// [Store.Behind], if r was restored with times from the later clock. r's remaining lifetime would be overestimated, so other members would
-// keep it in force for too long. A deletion never has to wait.
+// AwaitsClock reports whether r must be withheld from gossip until the local clock has been set.
+//
+// A host can start with its clock far in the past; see [Store.Behind]. A record that was saved with the correct time then seems to have
+// too much lifetime left, and other members would apply it for too long. A deletion is never withheld.
 func (s *Store) AwaitsClock(r Record, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,13 +12,15 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// defaultTombstoneTTL is how long a deletion is remembered if neither the caller nor a replaced record gives a time. The deleted record may
-// still be on its way to this member.
+// defaultTombstoneTTL is how long a deletion is remembered if neither the caller nor a replaced record gives a time. Gossip may still
+// deliver the deleted record, which must not come back.
 const defaultTombstoneTTL = time.Hour
 
-// Store holds the latest version of every record, ordered by stamps from a logical clock. Shared records are gossiped to the other members,
-// and local records are not. A record that is deleted or has ended is still "remembered" for a while, so that an older version cannot
-// return. A Store is safe for concurrent use.
+// Store holds the latest version of every record, such as an operator's command to drain a node. Stamps from a logical clock decide which
+// version is the latest. Shared records are gossiped to the other members (mqedge processes) of the cluster, and local records are not.
+//
+// A record applies until Record.Until. After that, or after its deletion, it is kept until Record.Remembered, so that an older version
+// cannot return. A Store is safe for concurrent use.
 type Store struct {
 	mu               sync.Mutex
 	owner            string
@@ -47,8 +49,8 @@ func (s *Store) SetOwner(name string) {
 // Write stores r as the latest version of its key, with a new stamp and this store's owner, and returns what it stored. It even stores the
 // deletion of a record that is unknown or already deleted, because another member may have a later version.
 //
-// The new stamp is also later than r.Stamp. So a caller can override a record with another key by passing that record's stamp. The store
-// remembers r at least until r.Until, and as long as the version that it replaces. If r exceeds a limit, nothing changes.
+// To make r count as later than a record that has a different key, pass that record's stamp in r.Stamp. The new stamp will be higher.
+// The store remembers r at least until r.Until, and as long as the version that it replaces. If r exceeds a limit, nothing changes.
 func (s *Store) Write(r Record, now time.Time) (Record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,12 +15,14 @@ const (
 	maxBytes   = 4 << 20 // The sum of all keys and values.
 )
 
-// maxEnded limits the records that are deleted or have ended, and are kept only so that older versions cannot return. Beyond it, some of
-// them are forgotten early, and no write is refused.
+// maxEnded limits the tombstones of a table. Beyond it, some are forgotten early, and no write is refused.
 const maxEnded = 16384
 
 // table holds either the shared (gossiped) or the local records of a [Store]. Each table has its own limits, so that other gossip members
-// cannot crowd out local records. A record is in force until its Until, is then "ended", and is freed at its Remembered.
+// cannot crowd out local records.
+//
+// A record is in force until the time Record.Until, or until it is deleted. It has then "ended", but is kept as a tombstone until
+// Record.Remembered, so that gossip cannot bring back an older version.
 type table struct {
 	kinds map[string]map[string]entry // By kind, then by key.
 	// These fields count only the entries that are not marked as ended.
