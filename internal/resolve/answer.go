@@ -60,8 +60,10 @@ func (a *answer) merge(c candidate) {
 	a.addrs = interleave(next)
 }
 
-// endsSearch reports whether the candidates after c can be skipped. They can if c has addresses. They also can if c is a.resolvedName, and
-// the query for a family with known addresses is pending or has failed. So a DNS failure does not lead to a different host.
+// endsSearch reports whether the candidates after c can be skipped, as they can if c has addresses.
+//
+// A later candidate may be a different host, and a DNS failure must not make the name switch to it. So the search also ends at the
+// candidate that the known addresses belong to, while a query for those addresses is pending or has failed.
 func (a *answer) endsSearch(c candidate) bool {
 	for f := range numFamilies {
 		unconfirmed := len(f.filter(a.addrs)) > 0 && !c.queries[f].answered()

@@ -56,8 +56,8 @@ func (c candidate) isWorthAwaiting() bool {
 	return c.anyQuery(func(q *query) bool { return !q.ended && !q.overdue })
 }
 
-// mustWaitFor reports whether c's addresses cannot be used yet, because earlier precedes c in the search list and has a pending query.
-// That query counts only if c's query for the same family was answered. Otherwise the DNS server seems to ignore that family.
+// mustWaitFor reports whether c's addresses cannot be used yet, because a candidate that is earlier in the search list may still get
+// addresses. A DNS server may never answer queries of one family. So a pending query counts only if c has an answer for the same family.
 func (c candidate) mustWaitFor(earlier candidate) bool {
 	for f := range numFamilies {
 		if !earlier.queries[f].ended && c.queries[f].answered() {

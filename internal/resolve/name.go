@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// familyWait is how long a lookup waits for the second family after the first.
+	// familyWait is how long a lookup waits for the second address family (IPv4 or IPv6) once the query for the first has ended.
 	familyWait = 100 * time.Millisecond
 	// lateWait is how long [Name.AwaitLate] may wait for the slower family, counted from the lookup that found the first addresses.
 	lateWait = 2 * time.Second
@@ -43,7 +43,7 @@ type Name struct {
 	answer    answer
 	pending   map[question]*query // A pending question is not sent again, which bounds sockets and goroutines.
 	progress  chan struct{}       // It is closed and replaced whenever a query ends.
-	lastTried []candidate         // The candidates of the previous lookup, for late results. It is nil during a lookup.
+	lastTried []candidate         // The absolute names that the previous lookup has queried, for late results; nil during a lookup.
 	lateUntil time.Time           // The deadline of AwaitLate.
 }
 
@@ -98,8 +98,8 @@ func (n *Name) Lookup(ctx context.Context) ([]netip.Addr, error) {
 	return n.answer.addrs, n.answer.err
 }
 
-// AwaitLate waits for the family that was too slow for Lookup, and returns all addresses. It waits only within lateWait of the lookup that
-// found the first addresses, so a family that is never answered costs time only once.
+// AwaitLate waits for the queries that were still pending when Lookup returned, and returns all addresses. A resolver may never answer for
+// one family. To avoid waiting again and again, AwaitLate waits only until lateWait after the lookup that found the first addresses.
 func (n *Name) AwaitLate(ctx context.Context) []netip.Addr {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -119,7 +119,8 @@ func (n *Name) ExpectsLate() bool {
 	return len(n.pending) > 0 && time.Now().Before(n.lateUntil)
 }
 
-// tryCandidates queries the absolute names from the search list in order, until the host is found. n.mu is held.
+// tryCandidates queries the names in order, until the host is found. They are the host with each search domain of resolv.conf. n.mu is
+// held.
 func (n *Name) tryCandidates(ctx context.Context, names []string) (tried []candidate) {
 	earlierQueries := maps.Clone(n.pending) // A query of an earlier lookup may end before the loop reaches its name. Keep its result.
 	for _, name := range names {

@@ -25,7 +25,8 @@ func Refresh(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr
 	if addrs, err := name.Lookup(ctx); len(addrs) == 0 {
 		return nil, err
 	}
-	name.lateUntil = time.Now().Add(lateWait) // Wait even if addresses were known, because no later lookup could use a late response.
+	// Always wait for the slower address family, even if addresses were known. name is closed on return, so a later response would be lost.
+	name.lateUntil = time.Now().Add(lateWait)
 	return name.AwaitLate(ctx), nil
 }
 
@@ -35,7 +36,7 @@ type Dialer struct {
 	Query   QueryFunc     // The default is the system's resolver.
 }
 
-// DialContext tries the addresses of a host until one accepts. Addresses that the DNS delivers late are tried last.
+// DialContext tries the addresses of a host until one accepts. If the DNS answers late for IPv4 or IPv6, that family is tried last.
 func (d Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	if d.Timeout > 0 {
 		var cancel context.CancelFunc

@@ -12,8 +12,8 @@ import (
 )
 
 // searchSystem returns the addresses of an IP literal or of a name in /etc/hosts. For other hosts it returns the absolute names to query,
-// in the order of resolv.conf's search list. [Name] walks that list itself, because separate IPv4 and IPv6 lookups could stop at different
-// names, and so mix the addresses of two hosts.
+// in the order of resolv.conf's search list. [Name] tries these names itself. If it left that to package net, its IPv4 and IPv6 lookups
+// could stop at different names, and so mix the addresses of two hosts.
 //
 // Package net does not export the list. So this function does a dry run of a lookup, which records the queries instead of sending them.
 func searchSystem(host string) (fixed []netip.Addr, names []string) {
