@@ -8,14 +8,14 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 )
 
-// Cluster has the sessions and the retained messages of all its nodes.
+// Cluster simulates an EMQX cluster for tests. It holds the sessions and the retained messages of all its nodes.
 type Cluster struct {
 	// EditPayloads, if set before the first node starts, rewrites every payload, as a message.publish hook can.
 	EditPayloads func([]byte) []byte
 
 	mu             sync.Mutex
 	faultChanged   sync.Cond
-	sessions       map[string][]*session      // By client id. A node with the fault Alone may have its own session for an id.
+	sessions       map[string][]*session      // By client id. An id can have several, because an isolated node ([Alone]) keeps its own.
 	retained       map[string]retainedMessage // By topic.
 	sharedCounters map[string]int             // The round-robin counter of each shared subscription. A SUBSCRIBE resets it.
 }
@@ -105,7 +105,7 @@ func (c *Cluster) takeOver(s *session, cleanStart bool) (present bool) {
 func (c *Cluster) goOffline(s *session) {
 	endsWithWebSocket := s.expiry == 0 && s.conn.socket.transport == overWebSocket
 	if endsWithWebSocket && s.willDelay > 0 {
-		s.will = nil // EMQX loses it.
+		s.will = nil // EMQX loses the will in this case.
 	}
 	s.detach()
 	if s.expiry == 0 {
@@ -133,7 +133,6 @@ func (c *Cluster) after(s *session, d time.Duration, f func(*session)) {
 	s.timers = append(s.timers, t)
 }
 
-// endSession removes a session, publishes its will, and passes on the messages of its shared subscriptions.
 func (c *Cluster) endSession(s *session) {
 	s.detach()
 	// The slice is copied, because allSessions may be ranging over it.

@@ -16,7 +16,7 @@ func sharedFilter(subscription string) (filter string, shared bool) {
 	return filter, shared
 }
 
-// routeShared delivers a message once for each shared subscription that matches, and reports whether any session has got it.
+// routeShared delivers a message once for each shared subscription that matches, and reports whether any session received it.
 func (c *Cluster) routeShared(from *Node, m message) (delivered bool) {
 	for subscription := range c.sharedCounters {
 		filter, _ := sharedFilter(subscription)
@@ -61,7 +61,7 @@ func (c *Cluster) redispatch(ended *session) {
 		return
 	}
 	for _, pk := range ended.inflight {
-		if pk.Origin != "" && pk.FixedHeader.Qos == 1 {
+		if pk.Origin != "" && pk.FixedHeader.Qos == 1 { // Origin holds the shared subscription, if any.
 			c.deliverToMember(ended.node, messageOf(pk))
 		}
 	}
