@@ -14,7 +14,8 @@ import (
 	"github.com/mqedge/mqedge/internal/heldport"
 )
 
-// Provider is a running hook server that accepts every client and message. Its methods may be called concurrently.
+// Provider is a stand-in for a hook server, the gRPC server that EMQX's ExHook calls. It accepts every client and message. Its methods may
+// be called concurrently.
 type Provider struct {
 	server *grpc.Server
 	addr   string
@@ -63,8 +64,7 @@ func (p *Provider) Received() Received {
 	return snapshot
 }
 
-// Kill ends the provider at once, and interrupts its calls. When it returns the address is free. Further calls do
-// nothing.
+// Kill stops the server at once, and aborts the gRPC calls in progress. The address is free when Kill returns. It may be called again.
 func (p *Provider) Kill() {
 	p.server.Stop()
 	<-p.ended
