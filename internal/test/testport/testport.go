@@ -1,8 +1,10 @@
 // Package testport reserves ports for tests, so that no other process can take them.
 //
 // The kernel may give a closed port to any process at once, and the tests of several packages run at the same time. So a test that
-// expects a closed port to refuse connections, or that listens on it later, has to reserve the port. A server in the test's own process
-// must also use [Listen] or [ListenAt], because a child that another test forks keeps a plain listener open until its exec.
+// expects a closed port to refuse connections, or that listens on it later, has to reserve the port.
+//
+// A server in the test's own process must use [Listen] or [ListenAt]. A listener from net.Listen can stay open after Close: if another test
+// starts a program at that moment, the child process holds a copy of the socket until its exec.
 package testport
 
 import (
@@ -46,8 +48,8 @@ func ReserveAt(t testing.TB, ip string) netip.AddrPort {
 	}
 }
 
-// ReserveWithUDP is Reserve for a server that uses its port for both TCP and UDP. A UDP port cannot be held for another socket. So the port
-// is taken from below the ephemeral range, and its TCP reservation keeps other tests away from it.
+// ReserveWithUDP is Reserve for a server that uses its port for both TCP and UDP. Only the TCP port can be reserved, which keeps other
+// tests away. The port is below the ephemeral range, so that the kernel does not give the UDP port to another socket either.
 func ReserveWithUDP(t testing.TB) string {
 	t.Helper()
 	var err error
