@@ -24,15 +24,17 @@ const (
 	// RetryInterval is how soon a failed load is repeated. Some causes end without a change to a file, such as a lack of file descriptors.
 	RetryInterval = 3 * time.Second
 
-	// The retry delay is retryCostFactor times the duration of a slow load, so that a large invalid file costs only about 1 % of a CPU.
+	// A slow load that fails is retried after retryCostFactor times its duration, so that a large invalid file costs about 1 % of a CPU.
 	retryCostFactor  = 100
 	maxRetryInterval = time.Minute
 
-	// maxChanging is how long Run waits for files to stop changing. Without a limit, a file that is appended to all the time would never be loaded.
+	// maxChanging is how long Run waits for files to stop changing. Without a limit, a file that is appended to all the time would never be
+	// loaded.
 	maxChanging = 15 * time.Second
 )
 
-// ErrUnfinished is returned by a load that suspects that a file is still being written. The load is repeated at each poll, and is not reported.
+// ErrUnfinished is returned by a load that suspects that a file is still being written. The load is repeated at each poll, and is not
+// reported.
 var ErrUnfinished = errors.New("another process may still be writing the file")
 
 // ErrPostponed is wrapped by the error of a load for which there is no memory at the moment. See [RetryDelay].
@@ -116,8 +118,8 @@ func (w *Watcher) Run(ctx context.Context, o Options) {
 	}
 }
 
-// RetryDelay returns how long to wait before retrying a load that took the given time and failed with err. A slow load waits longer than
-// RetryInterval. After [ErrPostponed], only a tenth of its duration counts, so it is retried sooner.
+// RetryDelay returns how long to wait before retrying a load that took the given time and failed with err. The delay is normally
+// RetryInterval, but grows with the duration of a slow load. After [ErrPostponed], it grows only a tenth as fast.
 func RetryDelay(err error, took time.Duration) time.Duration {
 	if errors.Is(err, ErrUnfinished) {
 		return 0
