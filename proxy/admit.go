@@ -91,7 +91,7 @@ func (s *setup) admitClient(fields *forwarded.Fields) error {
 // admitHalfOpen applies MaxHalfOpen, which limits the connections that are still in their handshake or login.
 func (s *setup) admitHalfOpen() error {
 	if !s.acquireSlot(halfOpenLimit) {
-		// The refusal does not set overLimit, so [setup.readBeforeRefusing] does not keep the connection half-open to tell the client why.
+		// Telling the client why would keep the connection half-open. So overLimit stays false; see [setup.readBeforeRefusing].
 		return &refusal{reason: reason.MaxHalfOpen, status: 503}
 	}
 	return nil
@@ -104,8 +104,8 @@ func (s *setup) acquireSlot(limit limitSet) bool {
 		if !s.reclaimSlot(needed) {
 			return false
 		}
-		// The slow client releases its slot only when its setup has ended. Exceeding the limit until then keeps other connections
-		// from getting that slot.
+		// The slow client releases its slot only when its setup has ended. Exceed the limit until then, so that no other connection
+		// gets the slot first.
 		s.listener.limiter.forceAcquire(needed)
 	}
 	s.countedIn |= limit

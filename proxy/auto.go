@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/sniff"
 )
 
-// firstRequestWait is how long to wait for an HTTP/2 client's first request, if only that request can tell gRPC from plain HTTP/2. The
+// firstRequestWait limits the wait for an HTTP/2 client's first request, when that request is needed to tell gRPC from plain HTTP/2. The
 // client's SETTINGS frame is not acknowledged meanwhile, which EMQX tolerates for 5 s.
 const firstRequestWait = 2 * time.Second
 
@@ -99,7 +99,7 @@ func (h autoHandler) detectHTTP2(s *setup) (Protocol, error) {
 	}
 	start := sniff.StartOf(first)
 	sendsSettings := !start.Known && !start.Invalid
-	if sendsSettings { // HAProxy and most gRPC libraries send no request before the server's SETTINGS frame.
+	if sendsSettings { // No request has come yet. HAProxy and most gRPC libraries wait for the server's SETTINGS frame first.
 		s.stream.write([]byte(sniff.EmptySettings)) // After an error, the next read fails too.
 		s.stream.peek(firstRequestWait, func(b []byte) bool {
 			start = sniff.StartOf(b)

@@ -7,12 +7,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// asksForMQTT reports whether a listener with [Auto] treats a request as MQTT over WebSocket instead of as HTTP. It does if
+// A listener that detects the protocol ([Auto]) can serve brokers and web applications on one port, and both may use WebSocket.
+
+// asksForMQTT reports whether such a listener treats a request as MQTT over WebSocket instead of as HTTP. It does if
 //   - the request is a WebSocket upgrade with the subprotocol mqtt, or without any subprotocol,
 //   - a route can lead such a client to a broker,
 //   - and no earlier route leads the request to a web application or redirects it.
 //
-// The result grants no access: the handler of either protocol gets its own decision, and reports any refusal.
+// The result only selects the handler. That handler checks the client's access again.
 func (s *Settings) asksForMQTT(peer *access.Peer, r *http.Request) bool {
 	offer := s.offerOf(r)
 	if offer == ws.NoMQTT {
@@ -25,8 +27,8 @@ func (s *Settings) asksForMQTT(peer *access.Peer, r *http.Request) bool {
 	}
 	request := requestOf(MQTTOverWebSocket, r)
 	request.BeforeConnect = true
-	// CONNECT has not come yet, so assume that it will have a client id and user name that match a route to a broker. Do not assume that
-	// for a request without a subprotocol that HTTP would serve, because such a request is probably meant for the web application.
+	// Routes may match on the client id or user name, but CONNECT has not arrived yet. AnyName assumes that both will match. It stays off
+	// if the request has no subprotocol and an HTTP route applies, because the request is then probably meant for the web application.
 	request.AnyName = offer == ws.OffersMQTT || !httpRouteApplies
 	asMQTT, _ := s.Decide(peer, request)
 	to := asMQTT.Upstream()

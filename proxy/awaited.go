@@ -6,10 +6,12 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// awaitedClient times a step in which a setup waits for its client to send something, such as a PROXY header, a TLS handshake or CONNECT.
-// The [reclaimer] closes a client as slow only during such a step, because a wait for a rate limit or an endpoint is not its fault.
+// When a listener is full, its [reclaimer] closes slow clients to admit new ones. This file tracks which clients mqedge is waiting for.
+
+// awaitedClient times one step of a connection's [setup] in which the client has to send something: a PROXY header, a TLS handshake or
+// CONNECT, for example. Waits for a rate limit or an endpoint are not timed, because they are not the client's fault.
 //
-// It is part of the setup, and has its own list links, so that waiting allocates nothing.
+// It is a field of the setup, and has its own list links, so that waiting allocates nothing.
 type awaitedClient struct {
 	reclaimer *reclaimer
 	setup     *setup // Only begin uses it, because other goroutines must not read a setup.
@@ -17,7 +19,7 @@ type awaitedClient struct {
 	tcp       *relay.Conn
 
 	// These do not change between begin and end.
-	headerSize int   // Bytes of the PROXY header, which a load balancer also sends for a silent client.
+	headerSize int   // The size of the PROXY header. These bytes come from a load balancer, not from the client.
 	holds      slots // The slots in the listener's limits that closing this client would free.
 
 	// The reclaimer's mutex guards these.

@@ -17,8 +17,8 @@ import (
 type callGate struct {
 	sender
 	conn         *conn
-	carrier      Calls // The upstream that reads the connection. If a call is routed to another upstream, it passes the call on.
-	routeCounted bool  // The route's statistics have counted the connection, so they do not count each call.
+	carrier      Calls // The upstream that reads the connection, and passes on the calls that are routed to other upstreams.
+	routeCounted bool  // The whole connection was counted in the route statistics, so its calls are not.
 
 	cache callCache
 }
@@ -44,7 +44,8 @@ func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) 
 	return &callsPair{pair, g}, nil
 }
 
-// Admit applies the current rules to each call, because reloads, changed files and blocks can change the result at any time.
+// Admit applies the listener's current access rules and routes to a call. A reload, a changed address list or a block can change the
+// result while the connection is open.
 func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	s := g.conn.listener.settings.Load()
 	if a, found := g.cache.find(s, &g.sender, h); found {
@@ -84,7 +85,7 @@ func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission 
 	a := grpcrelay.Admission{Source: g.peer.Addr().Addr(), Release: release}
 	if refused != nil {
 		a.Code, a.Text = grpcStatusOf(refused.reason), "mqedge: "+refused.text()
-		if refused.reason == reason.NoRoute { // This detail is added after a.Text is set, because only operators may learn about the routes.
+		if refused.reason == reason.NoRoute { // Add a detail for the log only. The client must not learn about the routes.
 			refused.err = s.missingServerName(&g.conn.client, &g.peer, request)
 		}
 		g.conn.logRequest(accesslog.Record{

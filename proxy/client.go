@@ -17,11 +17,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// client is what is known about a client. It is compact, because there may be a million. It has no lock: the [setup] changes its own copy,
-// and then copies that to the conn.
+// client holds the addresses, TLS details and CONNECT fields of one client. It is compact, because there may be a million. It has no lock:
+// while the client connects, the [setup] changes a private copy, and then copies that to the [conn].
 type client struct {
 	connect       packedConnect
-	extra         *extra // Never nil. Copies and other clients share it, so it is replaced instead of changed.
+	extra         *extra // Never nil. It may be shared with other clients, so change it only through editExtra or setExtra.
 	peerIP        [16]byte
 	peerPort      uint16
 	keepAlive     uint16 // in seconds, from CONNECT or the endpoint's Server Keep Alive; 0 for none
@@ -33,7 +33,7 @@ type client struct {
 // extra has the fields of a [client] that most clients without TLS do not need.
 type extra struct {
 	proxied  netip.AddrPort // the client according to the PROXY header; zero without one
-	reported *reported      // nil unless a load balancer or a passed-through ClientHello describes the client
+	reported *reported      // nil unless a load balancer, or the ClientHello in TLS passthrough, describes the client
 	zone     *string        // the IPv6 zone of the peer's address, or nil
 	tls      tlsInfo
 	chains   *certs.Chains      // nil without a client certificate, and for some connections adopted from older versions
@@ -192,10 +192,10 @@ func (c *client) reconnectKey() uint64 {
 	return uint64(balancer.KeyOfAddr(c.realAddr().Addr()))
 }
 
-// hashKey returns the key for hash balancing. by is [Route].HashKey. If the client lacks that value, its IP address is used.
-func (c *client) hashKey(by string) balancer.Key {
+// hashKey returns the key for hash balancing. hashOn is [Route].HashKey. If the client lacks that value, its IP address is used.
+func (c *client) hashKey(hashOn string) balancer.Key {
 	var key string
-	switch by {
+	switch hashOn {
 	case "":
 		return 0
 	case "client_id":

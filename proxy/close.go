@@ -45,8 +45,8 @@ func (c *conn) Close(why string, within time.Duration) {
 	}
 }
 
-// closeForShutdown closes the connection gracefully. An MQTT client that has not sent CONNECT yet is closed at once, unless
-// TemporaryConnack promises it a CONNACK.
+// closeForShutdown closes the connection gracefully. An MQTT client that has not sent CONNECT yet is closed at once. With TemporaryConnack,
+// it may send its CONNECT first, and is then refused with a CONNACK.
 func (c *conn) closeForShutdown(maxWait time.Duration) {
 	s := c.listener.settings.Load()
 	getsNoResponse := s.Protocol == MQTT && !s.TemporaryConnack
@@ -68,7 +68,7 @@ func (c *conn) closeKicked(maxWait time.Duration) {
 	c.closeSoon(reason.Kicked, maxWait)
 }
 
-// closeSoon is like closeGracefully, but closes at once if the connection is still being set up and has got no CONNACK.
+// closeSoon is like closeGracefully, but closes at once if the connection is still being set up and no CONNACK was sent.
 func (c *conn) closeSoon(why string, maxWait time.Duration) {
 	if !c.closeBefore(phaseConnackSent, why) {
 		c.closeGracefully(why, maxWait)
@@ -90,8 +90,8 @@ func (c *conn) closeBefore(p phase, why string) bool {
 	return true
 }
 
-// closeGracefully closes the connection at the next packet boundary. It waits up to maxWait for an open QoS 2 exchange. A client that is not
-// served yet is refused after its CONNECT.
+// closeGracefully closes the connection at the next packet boundary. It waits up to maxWait for an open QoS 2 exchange. A client that is
+// not served yet is refused after its CONNECT.
 func (c *conn) closeGracefully(why string, maxWait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -126,8 +126,8 @@ func (c *conn) finalPacket(why string) []byte {
 	return f.frameLast(packet, ws.CloseGoingAway)
 }
 
-// disconnectCode returns the reason code of DISCONNECT. The default is "Use another server", which is temporary, unlike "Server moved", so
-// the client should reconnect to the same address. No client acts on a Server Reference, so none is sent.
+// disconnectCode returns the reason code of DISCONNECT. The client should reconnect to the same address, so the default is the temporary
+// "Use another server" and not the permanent "Server moved". No client acts on a Server Reference, so none is sent.
 func disconnectCode(why string) byte {
 	switch why {
 	case reason.Shutdown:

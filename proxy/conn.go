@@ -25,12 +25,13 @@ type conn struct {
 	packets mqtt.Follower
 	closing atomic.Bool // The connection is being closed, has ended, or was handed over to another process.
 
-	// mu guards the remaining fields. Once the connection is served, client and the byte counts are constant and may be read without mu,
-	// and only the code that ends the connection uses countedIn. A live move changes endpoint, but never after the connection has ended.
+	// mu guards the remaining fields, with these exceptions once the connection is served:
+	//   - client and the byte counts no longer change, and may be read without mu.
+	//   - The code that ends the connection uses countedIn and endpoint without mu. By then no live move can change endpoint.
 	mu            sync.Mutex
 	phase         phase
 	countedIn     limitSet        // the limits in which the connection holds a slot
-	moveObstacle  takeover.Reason // why its CONNECT and CONNACK keep an MQTT client from moving live
+	moveObstacle  takeover.Reason // what in CONNECT or CONNACK rules out a live move (a change of endpoint without a reconnect)
 	routedByShare bool            // a route with a share (a percentage of clients) decides the client's upstream, or once did
 	setupBytesIn  uint32          // from the client
 	setupBytesOut uint32          // to the client
@@ -95,7 +96,7 @@ func (c *conn) finishRefused(rec accesslog.Record) {
 // done is called when both ends of a served connection are closed.
 func (c *conn) done(res relay.Result) {
 	outcome := balancer.Served
-	if res.Reason == relay.UpstreamReset || c.client.connackCode > 0 {
+	if res.Reason == relay.UpstreamReset || c.client.connackCode > 0 { // A code above 0 is a refusal.
 		outcome = balancer.Broken // This counts neither for nor against the endpoint's health.
 	}
 	c.release(outcome)

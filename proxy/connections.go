@@ -124,8 +124,8 @@ func (c *conn) matches(f *group.Filter) bool {
 	return f.Matches(&traits)
 }
 
-// traits returns the values that filters match on. Unlike in [conn.Traits], a load balancer's HTTP or gRPC connection has the load
-// balancer's own address, as in [Connection].
+// traits returns the values that filters match on, as [Connection] shows them. For an HTTP or gRPC connection from a load balancer, the
+// address is the load balancer's. [conn.Traits] differs only in that address.
 func (c *conn) traits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -162,10 +162,10 @@ func (c *conn) snapshot() Connection {
 		Version: connect.Version(), KeepAlive: connect.KeepAlive, TLSVersion: c.client.tlsVersion.String(),
 	}
 	d.Obstacle = c.obstacle()
-	lacksMoveLive := c.client.protocol().mqtt() && c.phase >= phaseServed && c.liveRoute() == nil
-	// Changing websocket.terminate usually gives the listener another upstream. No route leads to the client's upstream then, so
-	// lacksMoveLive is true even if that upstream has move: live. TerminateChanged is the real obstacle in that case, and is kept.
-	if lacksMoveLive && d.Obstacle != served.TerminateChanged {
+	noLiveRoute := c.client.protocol().mqtt() && c.phase >= phaseServed && c.liveRoute() == nil
+	// Usually, noLiveRoute means that the client's upstream does not enable live moves. But a change of websocket.terminate can also remove
+	// the route to that upstream. TerminateChanged is then the real obstacle.
+	if noLiveRoute && d.Obstacle != served.TerminateChanged {
 		d.Obstacle = served.NotEnabled
 	}
 	d.CanMove = d.Obstacle == ""

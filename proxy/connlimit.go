@@ -101,7 +101,7 @@ func (l *connectionLimit) remove(e *list.Element) {
 	l.waiting.Add(-1)
 }
 
-// cancel takes an entry out of the queue. It returns false if it is too late, because the connection has got its slot.
+// cancel takes an entry out of the queue. It returns false if it is too late, because the connection already has a slot.
 func (l *connectionLimit) cancel(e *list.Element) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

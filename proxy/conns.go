@@ -12,8 +12,8 @@ import (
 
 // This file implements most of [served.Conn], through which drains, rebalances and kicks examine the open connections.
 
-// Conns returns the open connections, and the HTTP responses that may never end. Entries that begin during the iteration may be missed, and
-// entries that have just ended may be included. No lock is held while the loop body runs.
+// Conns returns the open connections, and the HTTP responses of unknown length, such as event streams. Entries that begin during the
+// iteration may be missed, and entries that have just ended may be included. No lock is held while the loop body runs.
 func (l *Listener) Conns() iter.Seq[served.Conn] {
 	return func(yield func(served.Conn) bool) {
 		l.conns.each(func(c *conn) bool {
@@ -34,7 +34,7 @@ type traffic interface {
 	lease() (l balancer.Lease, dedicated bool)
 	// destination implements [served.Conn].Destination for a connection with a dedicated endpoint, under the given settings.
 	destination(s *Settings) (upstream string, routedByShare bool)
-	// responses returns the responses in progress that may never end.
+	// responses returns the HTTP responses of unknown length that are in progress.
 	responses() []served.Conn
 	// closeIfIdle closes an HTTP connection as soon as no request is in progress.
 	closeIfIdle(why string)
@@ -114,11 +114,11 @@ func (c *conn) Misplaced() bool {
 	if c.phase < phaseServed || lease.Upstream() == "" {
 		return false
 	}
-	var by string
+	var hashOn string
 	if r := c.listener.settings.Load().routeTo(lease.Upstream()); r != nil {
-		by = r.HashKey
+		hashOn = r.HashKey
 	}
-	return lease.Misplaced(c.client.hashKey(by))
+	return lease.Misplaced(c.client.hashKey(hashOn))
 }
 
 // Revoked implements [served.Conn].
@@ -133,8 +133,8 @@ func (c *conn) Revoked() bool {
 	return s.Certificates != nil && s.Certificates.Revoked(chains)
 }
 
-// reportArrival calls [Settings].Arrived. lease is zero if the upstream has not accepted the client. A client that got a refusing CONNACK
-// has a lease, because that CONNACK is relayed, but is reported as refused too.
+// reportArrival tells [Settings].Arrived which endpoint has accepted a new client. The report names no endpoint if lease is zero, or if
+// the endpoint's CONNACK has refused the client.
 func (c *conn) reportArrival(upstream string, lease balancer.Lease, session served.Session) {
 	arrived := c.listener.settings.Load().Arrived
 	if arrived == nil {
@@ -144,7 +144,7 @@ func (c *conn) reportArrival(upstream string, lease balancer.Lease, session serv
 		Key: c.client.reconnectKey(), HasID: c.client.connect.chosenID() != "", Persistent: c.client.isPersistent(),
 		At: c.acceptedAt(), Upstream: upstream,
 	}
-	if c.client.connackCode <= 0 {
+	if c.client.connackCode <= 0 { // 0 is success, and -1 means no CONNACK.
 		a.Endpoint, a.Name, a.Session = lease.Addr(), cmp.Or(lease.Node(), lease.Name()), session
 	}
 	arrived(a)
@@ -166,14 +166,14 @@ func (t oneEndpoint) destination(s *Settings) (upstream string, routedByShare bo
 	case s.Routes == nil:
 		return s.Route.Name, c.routedByShare
 	case c.client.protocol().forwardable && c.client.extra.request == nil && s.Routes.Table.ReadsRequests():
-		// The routes now match on host or path. None did when the client connected, so its request was not kept. Assume no change.
+		// The routes now need the host or path of the client's request, which was not kept. Assume that the upstream is unchanged.
 		return c.endpoint.lease.Upstream(), false
 	}
 	if choice := s.Routes.ChoiceOf(&client); choice.Upstream != "" && choice.Route.Upstream != nil {
 		upstream = choice.Upstream
 	}
-	// routedByShare says that a route with a share (a percentage of clients) has applied to the client. It is never cleared: removing such
-	// a route also changes its share, but afterwards the routes cannot tell which clients it applied to.
+	// A route with a share takes only a percentage of the clients. When such a route is removed, its clients must be rerouted, but the new
+	// routes cannot tell who they are. So routedByShare is never cleared.
 	c.routedByShare = c.routedByShare || s.Routes.Table.Splits(&client)
 	return upstream, c.routedByShare
 }

@@ -75,8 +75,8 @@ func (s *setup) identify(fields *forwarded.Fields) error {
 	return nil
 }
 
-// setClient stores the client's address, common name and server name for the access log and the admin API, if package access has found
-// values that differ from the peer's.
+// setClient stores the client's address, common name and server name for the access log and the admin API. It does nothing unless they
+// differ from those of the connection, as when a load balancer forwards the client.
 func (s *setup) setClient(client *access.Client) {
 	if !client.Forwarded() && client.ServerName() == s.client.serverName() && client.Addr() == s.client.realAddr() {
 		return
@@ -87,14 +87,14 @@ func (s *setup) setClient(client *access.Client) {
 	oldAddr := s.client.realAddr().Addr()
 	s.client.editExtra().reported = &reported{client: client.Named(), commonName: client.CommonName(), serverName: client.ServerName()}
 	s.publish()
-	// If a reload has changed trust_forwarded, the client may hold its per-IP slot under another address.
+	// If a reload has changed trust_forwarded, MaxConnectionsPerIP may have counted the client under another address.
 	if newAddr := s.client.realAddr().Addr(); s.countedIn&perIPLimit != 0 && newAddr != oldAddr {
 		s.listener.limiter.perIP.release(oldAddr)
 		s.listener.limiter.perIP.forceAcquire(newAddr)
 	}
 }
 
-// sender describes the peer of an HTTP or gRPC connection. It outlives the [setup], because each request or call gets its own decision.
+// sender describes the peer of an HTTP or gRPC connection. It is kept after the [setup], because access is decided for each request.
 type sender struct {
 	peer      access.Peer
 	handshake *extra // has the result of the TLS handshake; nil if the requests are only redirected to https
@@ -111,8 +111,8 @@ func (s *Settings) handshakeRules() handshakeRules {
 	return handshakeRules{s.Identity, s.Certificates != nil && s.Certificates.AsksForCertificate()}
 }
 
-// detachSender returns the sender of an HTTP or gRPC connection. If the peer is a load balancer that names its clients, detachSender also
-// stops logs and the admin API from showing the load balancer's certificate as the client's.
+// detachSender returns the sender of an HTTP or gRPC connection. The peer may be a load balancer that names its clients in headers such as
+// X-Forwarded-For. detachSender then stops logs and the admin API from showing the load balancer's certificate as the client's.
 func (s *setup) detachSender() sender {
 	if s.isForwarder() {
 		client, _ := s.settings.Identify(&s.peer, new(forwarded.Fields)) // Each request gets its own decision, and its own error.

@@ -11,10 +11,10 @@
 //  4. Serve the client.
 //
 // The last two steps belong to the protocol's handler, in mqtt.go, tcp.go, http.go or grpc.go. A handler gets its upstream from package
-// access, and then passes the sockets to the relay, to the HTTP server or to a gRPC upstream. After that, only the conn in conn.go is left.
-// A conn never calls the setup, because the setup is reused for the next connection.
+// access, and then passes the sockets to the relay, to the HTTP server or to a gRPC upstream. From then on, a conn (conn.go) represents the
+// connection. It must not refer to its setup, because that struct is reused for the next connection.
 //
-// During an upgrade, a [Handover] passes connections to the next process, where [Listener.Adopt] serves them.
+// During an upgrade of mqedge, a [Handover] passes connections to the next process, where [Listener.Adopt] serves them.
 //
 // # Errors
 //

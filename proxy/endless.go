@@ -9,8 +9,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/web"
 )
 
-// endlessResponse is an HTTP response without a Content-Length, such as an event stream. It may never end by itself, so it implements
-// [served.Conn], through which it can be closed without its connection. Only drains, failed endpoints, kicks and a shutdown do that.
+// endlessResponse is an HTTP response without a Content-Length, such as an event stream, which might run forever. mqedge must end it when
+// its endpoint is drained or fails, when an operator kicks (disconnects) its client, and in a shutdown. It implements [served.Conn], so
+// that these actions can target the single response instead of its whole connection.
 type endlessResponse struct {
 	served.Immovable
 	requests *requests
@@ -28,8 +29,8 @@ func (e *endlessResponse) Info() served.Info {
 	return info
 }
 
-// Traits has only the client address that a load balancer has named, if any. A kick can then end this client's response, while the load
-// balancer's connection stays open for its other clients.
+// Traits returns only the client's address from a load balancer's forwarding header, if any. Kicking that address then ends this response,
+// while the load balancer's connection stays open for its other clients.
 func (e *endlessResponse) Traits() group.Client {
 	address, _ := e.requests.forwardedAddr(e.response.Request)
 	return group.Client{Address: address}

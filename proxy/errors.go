@@ -12,8 +12,8 @@ import (
 
 // refusal is the error for a connection, request or call that is not served.
 type refusal struct {
-	// reason is a constant of package reason, because it is a metric label. It may be left empty if mqedge is closing the connection,
-	// because [setup.refuse] then uses the reason of that close.
+	// reason becomes a metric label, so it must be a constant of package reason. It may be empty if mqedge is already closing the
+	// connection; [setup.refuse] then uses the reason for that close.
 	reason    string
 	status    int   // an HTTP-style status for the access log, as in nginx
 	err       error // details for operators; may be nil

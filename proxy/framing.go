@@ -8,14 +8,14 @@ import (
 
 // framing is how MQTT packets travel in a connection: as they are, or in the frames of a WebSocket.
 type framing interface {
-	// split separates CONNECT, a packet of size bytes, from what the client sent after it. That rest is held until an endpoint accepts.
+	// split separates the CONNECT packet, which has size bytes, from the bytes after it. Those are held until an endpoint accepts the client.
 	split(received []byte, size int) (connect, held []byte)
 	// nextByte returns the first byte of the first packet in held.
 	nextByte(held []byte) (first byte, ok bool)
 	// newFollower returns a follower, which tracks the packet boundaries in the stream. To save an allocation it may return spare, which
 	// must point to a zero value.
 	newFollower(spare *mqtt.Follower) livemove.Packets
-	// packets strips any framing from b, which is the start of the client's stream if fromClient is set, and otherwise of the endpoint's.
+	// packets strips any framing from b. b must be the start of a stream, and fromClient says whether the client or the endpoint sent it.
 	packets(b []byte, fromClient bool) []byte
 	// frameFirst frames a CONNECT packet for the endpoint.
 	frameFirst(packet []byte) []byte

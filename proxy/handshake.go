@@ -29,7 +29,7 @@ func (s *setup) handshake() error {
 	if settings.FullHandshakes.PerSecond > 0 {
 		beforeFullHandshake = gate.wait
 	}
-	if p.mqtt() || p.name == Auto { // The session ticket can go out with the next write, because at least a CONNACK will follow.
+	if p.mqtt() || p.name == Auto { // The TLS session ticket can wait for the next write, because at least a CONNACK will follow.
 		stream.DelayTicket()
 	}
 	stream.LimitRecords(settings.MaxRecordSize)
@@ -140,7 +140,7 @@ type handshakeGate struct {
 // an error the socket is closed, because no TLS alert tells a client to try again later.
 func (g *handshakeGate) wait() error {
 	s, began, err := g.setup, time.Now(), errTooMany
-	if !s.refusing { // A client that will be refused anyway must not use up a token, so it fails with errTooMany.
+	if !s.refusing { // A client that will be refused anyway must not count towards the rate. For that client, err stays errTooMany.
 		s.stream.clientWait.end()
 		err = s.listener.handshakePacer.wait(s.stream.tcp, s.client.realAddr().Addr(), false)
 		s.stream.clientWait.begin()

@@ -11,7 +11,7 @@ import (
 )
 
 // recordEnd adds the end of an accepted MQTT client's connection to the device history, [Settings].Devices, and counts its DISCONNECT. It
-// returns the entry, or the zero value for all other connections.
+// returns the entry. For any other connection, it does nothing and returns the zero value.
 func (c *conn) recordEnd(res relay.Result, why string) device.End {
 	if !c.client.protocol().mqtt() || c.client.connackCode != 0 {
 		return device.End{}
@@ -26,7 +26,7 @@ func (c *conn) recordEnd(res relay.Result, why string) device.End {
 		c.listener.disconnects.add(end.Disconnect)
 	}
 	if frames := c.followedFrames(); end.By == mqtt.Client && frames != nil && frames.ClosedByServer() {
-		end.By = mqtt.Broker // MQTT 3 has no DISCONNECT from the broker, so its close frame is the only evidence.
+		end.By = mqtt.Broker // An MQTT 3 broker sends no DISCONNECT, so only its WebSocket close frame shows that it closed first.
 	}
 	if end.By != mqtt.Nobody { // After a DISCONNECT either side may close first, so the sender of the DISCONNECT takes precedence.
 		end.By = cmp.Or(end.Disconnect.Sender, end.By)
@@ -40,7 +40,8 @@ func (c *conn) brokerSpokeMQTT3() bool {
 	return c.client.connect.level < mqtt.Level5 && livemove.RewritersOf(c.followerAtEnd()).Translator == nil
 }
 
-// recordMove adds a live move to the device history. It must be called while c.endpoint is still the old endpoint.
+// recordMove records in the device history that the client has moved to another endpoint without reconnecting. It must be called while
+// c.endpoint is still the old endpoint.
 func (c *conn) recordMove(why string) {
 	end := c.describeEnd(why)
 	end.Moved = true

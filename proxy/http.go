@@ -23,8 +23,8 @@ type httpHandler struct {
 	head []byte // The bytes that readHead has returned.
 }
 
-// read waits for the first request while the connection is still in the event loop. A slow client therefore counts as half open, and needs
-// no goroutine until it has sent the head of a request.
+// read waits for the head of the first request, or for the HTTP/2 preface. The connection is still in the event loop, so a slow client
+// needs no goroutine meanwhile, and counts towards MaxHalfOpen.
 func (h *httpHandler) read(s *setup) (err error) {
 	switch {
 	case h.http2 || s.client.extra.tls.alpn == "h2":
@@ -46,15 +46,15 @@ func (h *httpHandler) serve(s *setup) error {
 	if err != nil {
 		return serveRefusal(err)
 	}
-	// Package net has just turned on its own keepalive probes, which would wake a device's radio every 15 s.
+	// Restore the listener's TCP options. In Independent, package net has turned on keepalive probes that wake a device's radio every 15 s.
 	s.stream.tcp.SetOptions(s.settings.TCP)
 	r.netConn = netConn
 	if h.http2 {
 		r.clientWait = new(s.stream.clientWait)
 		r.clientWait.begin()
 	}
-	// The connection counts towards MaxHalfOpen until its first request. An HTTP/2 client may send that only after the server's SETTINGS
-	// frame, so r takes the slot over, and releases it in Begun.
+	// The connection counts towards MaxHalfOpen until its first request. That can be after the setup has ended, because an HTTP/2 client may
+	// wait for the server's SETTINGS frame. So r takes over the slot in that limit, and r.Begun releases it.
 	r.halfOpen = s.countedIn&halfOpenLimit != 0
 	s.countedIn &^= halfOpenLimit
 	err = s.serve(func() (relay.Pair, error) {

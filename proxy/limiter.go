@@ -16,7 +16,8 @@ const (
 
 // slots describes what a connection holds or needs: one slot in each of some limits. A limit of n connections has n slots.
 //
-// The zero value names no limit. It is what a connection needs if it lacks only memory or an open file, which closing any connection frees.
+// The zero value names no limit. It describes the need of a connection that lacks only memory or a file descriptor. Closing any other
+// connection meets that need.
 type slots struct {
 	limits  limitSet
 	address netip.Addr // Each address has its own slots in perIPLimit. Without that limit, the address is zero.
@@ -29,7 +30,7 @@ func slotsOf(c *client, limits limitSet) slots {
 	return slots{limits, c.realAddr().Addr()}
 }
 
-// include reports whether s has the needed slot, which names at most one limit.
+// include reports whether the slots that a connection holds, s, contain the needed one. needed names at most one limit.
 func (s slots) include(needed slots) bool {
 	sameAddress := needed.limits != perIPLimit || s.address == needed.address
 	return s.limits&needed.limits == needed.limits && sameAddress

@@ -35,7 +35,7 @@ type Listener struct {
 	lastID  atomic.Uint64
 
 	limiter        limiter
-	reclaimer      reclaimer
+	reclaimer      reclaimer    // closes slow clients to make room for new ones
 	grpcConns      atomic.Int64 // counts only served connections
 	onlyGRPC       atomic.Bool  // the process is shutting down, and refuses all other protocols
 	connectPacer   *pacer       // for ConnectRate
@@ -55,7 +55,7 @@ type Listener struct {
 	closed         counterMap[string] // by reason
 	declined       counterMap[string] // logins that endpoints have refused, by the name of the CONNACK code
 	disconnects    counterMap[mqtt.Disconnect]
-	failedRequests counterMap[string]
+	failedRequests counterMap[string] // HTTP requests and gRPC calls, by reason
 	closedEarly    atomic.Uint64
 	bytes          relay.Counters
 	routed         routeCounts
@@ -80,7 +80,7 @@ func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *S
 	l.reclaimer.budget, l.reclaimer.connLimit = r.Budget(), &l.limiter.total
 	l.web = web.NewServer(l.log, r.Budget(), r.Guard())
 	l.storeSettings(s)
-	l.lastID.Store(uint64(l.created.UnixMicro())) // so that new ids do not collide with those of adopted connections
+	l.lastID.Store(uint64(l.created.UnixMicro())) // so that new ids do not collide with ids from the previous process
 	l.records.New = func() any { return new(pooledRecord) }
 	l.connectPacer, l.handshakePacer = newPacer(&l.serving, s.ConnectRate), newPacer(&l.serving, s.FullHandshakes)
 	return l

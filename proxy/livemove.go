@@ -12,7 +12,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// A live move gives a connected MQTT client another endpoint; see package livemove. An obstacle names whatever prevents that.
+// A live move gives a connected MQTT client another endpoint; see package livemove. An obstacle is the reason why a client cannot
+// be moved, such as [served.NotMQTT]. The empty string means that there is no obstacle.
 
 // Obstacle implements [served.Conn].
 func (c *conn) Obstacle() string {
@@ -102,14 +103,15 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 // the timer was not restarted. c.mu is held.
 func (c *conn) continueKeepAlive(silence time.Duration) {
 	limit := keepAlives(c.client.keepAlive, brokerMultiplier)
-	// EMQX checks keepalives only periodically. If it has tolerated even more silence, the keepalive was lengthened through its API.
+	// EMQX may close a silent client somewhat after the limit, because it checks only periodically. A client that is still connected far
+	// beyond the limit must have had its keepalive lengthened through EMQX's API.
 	lengthenedByEMQX := silence > limit*3/2
 	enforcedByRelay := c.listener.settings.Load().KeepAliveMultiplier != 0
 	if silence == 0 || lengthenedByEMQX || enforcedByRelay {
 		return
 	}
 	bytesBefore, _ := c.pair.Bytes()
-	time.AfterFunc(max(limit-silence, time.Second), func() { // The relay needs a moment to read what arrived during the move.
+	time.AfterFunc(max(limit-silence, time.Second), func() { // At least a second, so that the relay can read what arrived during the move.
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if bytesNow, _ := c.pair.Bytes(); bytesNow == bytesBefore && c.phase == phaseServed {
@@ -118,8 +120,8 @@ func (c *conn) continueKeepAlive(silence time.Duration) {
 	})
 }
 
-// replaceEndpoint makes next the connection's endpoint, and returns the previous one. sent and received are the byte counts of all earlier
-// endpoints together. The previous endpoint's part is kept for the access log.
+// replaceEndpoint makes next the connection's endpoint, and returns the previous one. sent and received are totals over all endpoints that
+// the connection has had. The access log lists bytes per endpoint, so replaceEndpoint works out the previous endpoint's part.
 func (c *conn) replaceEndpoint(next reach.Endpoint, sent, received uint64) reach.Endpoint {
 	c.mu.Lock()
 	defer c.mu.Unlock()

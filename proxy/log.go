@@ -39,7 +39,7 @@ func (c *conn) describe(r *pooledRecord) {
 	connect := c.client.connect.unpack()
 	r.MQTTClientID, r.MQTTUsername = connect.ClientID, connect.Username
 	if c.client.connect.assigned() {
-		r.MQTTClientID = "" // The log shows the client id in CONNECT, which was empty.
+		r.MQTTClientID = "" // The client sent an empty id, and the log does not show the assigned one.
 	}
 	r.MQTTVersion, r.MQTTKeepalive = connect.Version(), connect.KeepAlive
 	r.ConnackCode = int(c.client.connackCode)

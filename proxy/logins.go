@@ -13,7 +13,8 @@ import (
 
 // This file records the result of each login in the listener's [logins.Log], which detects that devices can no longer log in.
 
-// maxRefusalSize applies to protocols other than MQTT. An endpoint that closes after at most this many bytes cannot have served the client.
+// maxRefusalSize helps to recognise a refusal in protocols other than MQTT. An endpoint that sends at most this many bytes and then closes
+// cannot have served the client.
 const maxRefusalSize = 16
 
 // Logins returns the log of recent logins.
@@ -23,7 +24,7 @@ func (c *client) forLogins() logins.Client {
 	return logins.Client{Name: uint64(c.idHash()), Address: uint64(balancer.KeyOfAddr(c.realAddr().Addr())), Port: c.realAddr().Port()}
 }
 
-// loginAttempt describes the login, with the upstream and the endpoint if the setup has got that far. f is nil for a success.
+// loginAttempt describes the login, with its upstream and endpoint if they have been chosen. f is nil for a success.
 func (s *setup) loginAttempt(f *logins.Failure) logins.Attempt {
 	a := logins.Attempt{Client: s.client.forLogins(), Failure: f}
 	a.Client.Peer = uint64(balancer.KeyOfAddr(s.stream.tcp.Peer().Addr()))
@@ -61,7 +62,7 @@ func (s *setup) recordRefusedLogin(r *refusal, explanation refused.Explanation, 
 			return
 		}
 	case reason.ClientGone:
-		// A device that rejects the certificate after the handshake looks like a health check that only performs the handshake.
+		// Some health checks leave after the TLS handshake. A device that rejects the certificate at that point looks the same, and is missed.
 		mayBeHealthCheck := facts.Progress == refused.SentNothing || facts.Progress == refused.AfterHandshake
 		if mayBeHealthCheck {
 			return
@@ -91,8 +92,8 @@ func (c *conn) recordLoginEnd(res relay.Result) {
 	c.listener.logins.End(c.id, c.client.forLogins(), c.loginFailure(res), time.Now())
 }
 
-// loginFailure returns the failure to record if the endpoint has ended the connection, or nil. [logins.Log.End] applies it only to a
-// short-lived connection. Unlike [conn.recordFailure], it includes doubtful cases, and marks them as such.
+// loginFailure describes a connection that its endpoint has ended as a failed login, and otherwise returns nil. [logins.Log.End] ignores
+// the failure unless the connection was short-lived. Without MQTT the close may be normal, so the failure then has a Doubt.
 func (c *conn) loginFailure(res relay.Result) *logins.Failure {
 	if !endedByEndpoint(res.Reason) {
 		return nil

@@ -6,22 +6,22 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// maxStallWithoutKeepAlive is long enough for a device to drive through a tunnel, or to write firmware to its flash.
+// A client is stalled if data waits for it, but it neither reads nor sends. If its endpoint (broker) then closes the connection, mqedge may
+// never notice, because the FIN is stuck behind that data. So mqedge assumes such a close once a client has been stalled for too long.
+
+// maxStallWithoutKeepAlive is maxStall for a client with keepalive 0. It lets a device drive through a tunnel, or write firmware to flash.
 const maxStallWithoutKeepAlive = 3 * time.Minute
 
-// isOrphaned reports whether the endpoint has closed an MQTT connection, or must be assumed to have. c.mu is held.
-//
-// A client is stalled while data waits for it, and it neither reads nor sends. The endpoint's FIN is then stuck behind that data, so a
-// stall of maxStall counts as a close.
+// isOrphaned reports whether the endpoint has closed an MQTT connection, or the client has been stalled for maxStall. c.mu is held.
 func (c *conn) isOrphaned() bool {
 	if relay.EndedByUpstream(c.pair) {
 		return true
 	}
 	stall := relay.ClientStall(c.pair)
-	return stall > 0 && stall >= c.maxStall() // A connection that is being set up has no stall, and no keepalive yet.
+	return stall > 0 && stall >= c.maxStall() // The first test skips connections in setup, whose keepalive is not known yet.
 }
 
-// maxStall returns how long an MQTT client may be stalled before it counts as dead, and no longer holds up a drain. c.mu is held.
+// maxStall returns how long an MQTT client may be stalled before it counts as dead. c.mu is held.
 func (c *conn) maxStall() time.Duration {
 	if c.client.keepAlive == 0 {
 		return maxStallWithoutKeepAlive

@@ -15,7 +15,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// A connection is outdated if the listener's TLS settings have changed since its handshake, and would refuse that handshake now.
+// A reload can tighten a listener's TLS settings while clients are connected. A connection is "outdated" if the new settings would refuse
+// its handshake. Such clients are reported to the operator but not disconnected, because one wrong file could take a whole fleet offline.
+// Only their new HTTP requests and gRPC calls are refused.
 
 // checkHandshake returns a refusal if the current TLS settings would not admit the handshake that x describes, and otherwise nil.
 func (s *Settings) checkHandshake(x *extra) *refusal {
@@ -28,8 +30,9 @@ func (s *Settings) checkHandshake(x *extra) *refusal {
 	return nil
 }
 
-// reasonToReconnect returns the reason to close the connection after this request or call, or "" to keep it open. Only a new handshake can
-// supply a certificate that was not requested before, or a different identity field. refused is nil if the request is served.
+// reasonToReconnect returns why the connection should be closed after this HTTP request or gRPC call, or "" to keep it open. Closing forces
+// a new handshake, which is the only way to get a missing certificate or to read another identity field from it. refused is nil if the
+// request is served.
 func (from *sender) reasonToReconnect(s *Settings, client *access.Client, refused *refusal) (why string) {
 	switch {
 	case refused != nil && (refused.reason == reason.TLSOutdated || refused.reason == reason.NoIdentity && !client.Forwarded()):
@@ -40,9 +43,11 @@ func (from *sender) reasonToReconnect(s *Settings, client *access.Client, refuse
 	return ""
 }
 
-// mayForceReconnect reports whether a gRPC connection that needs a new handshake may be closed. A connection for EMQX's hooks must stay
-// open if the new handshake would fail, because EMQX then does not reconnect until its exhook is restarted. Left open, it works again once
-// the settings are restored. The handshake is expected to fail if the call is refused although EMQX was asked for a certificate.
+// mayForceReconnect reports whether a gRPC connection that needs a new handshake may be closed.
+//
+// The exception is a refused hook call of EMQX on a connection whose handshake already asked for a certificate. A new handshake would
+// probably fail, and EMQX would then not reconnect until its exhook is restarted. If the connection stays open, it works again as soon as
+// the operator restores the settings.
 func (from *sender) mayForceReconnect(path string, refused *refusal) bool {
 	return !isHookCall(path) || refused == nil || !from.certRequested
 }
@@ -50,11 +55,10 @@ func (from *sender) mayForceReconnect(path string, refused *refusal) bool {
 // isHookCall reports whether the path of a call belongs to EMQX's ExHook, even if its version or its method is unknown.
 func isHookCall(path string) bool { return strings.HasPrefix(path, "/emqx.exhook.v") }
 
-// outdatedRecountInterval applies while there are outdated clients. Each count visits all connections.
+// outdatedRecountInterval is how often outdated clients are counted again, while there are any. Each count visits all connections.
 const outdatedRecountInterval = 5 * time.Second
 
-// outdatedClients caches the result of [Listener.Problem]. Outdated clients stay connected, because one wrong file would otherwise take a
-// fleet offline.
+// outdatedClients caches the result of [Listener.Problem].
 type outdatedClients struct {
 	mu        sync.Mutex
 	key       outdatedCacheKey
@@ -86,12 +90,12 @@ func (l *Listener) Problem() error {
 }
 
 func (l *Listener) countOutdated(s *Settings) error {
-	byCause, total, callers := make(map[string]int), 0, 0
+	byCause, total, grpcConns := make(map[string]int), 0, 0
 	for c := range l.conns.each {
-		if cause, calls := c.outdatedBy(s); cause != "" {
+		if cause, isGRPC := c.outdatedBy(s); cause != "" {
 			byCause[cause]++
-			if total++; calls {
-				callers++
+			if total++; isGRPC {
+				grpcConns++
 			}
 		}
 	}
@@ -105,15 +109,15 @@ func (l *Listener) countOutdated(s *Settings) error {
 		}
 	}
 	text := fmt.Sprintf("listener %s would no longer admit %s: %s", l.name, numtext.Count(total, "connected client"), strings.Join(causes, "; "))
-	if callers > 0 {
-		text += fmt.Sprintf("; calls are refused on %s, including any hooks of EMQX", numtext.Count(callers, "gRPC connection"))
+	if grpcConns > 0 {
+		text += fmt.Sprintf("; calls are refused on %s, including any hooks of EMQX", numtext.Count(grpcConns, "gRPC connection"))
 	}
 	return problem.New(problem.ClientsOutdated, problem.ListenerSubject(l.name), text)
 }
 
 // outdatedBy returns why the settings would refuse the client's handshake, or "". HTTP connections are short-lived, so they count only once
 // they carry a WebSocket.
-func (c *conn) outdatedBy(s *Settings) (cause string, calls bool) {
+func (c *conn) outdatedBy(s *Settings) (cause string, isGRPC bool) {
 	c.mu.Lock()
 	_, dedicated := c.traffic().lease()
 	p, x, served := c.client.protocol(), c.client.extra, c.phase >= phaseServed

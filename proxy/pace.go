@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// paceStep is the minimum time between two timed checks of the gate. The gate loses no tokens meanwhile, so the rate is unaffected.
+// paceStep is the shortest sleep of a [pacer]'s goroutine. It does not lower the rate, because tokens accumulate during the sleep.
 const paceStep = 5 * time.Millisecond
 
 var (
@@ -21,8 +21,8 @@ var (
 	errLeftQueue = errors.New("the client closed the connection while it waited")
 )
 
-// pacer makes connections wait for a rate limit, which [admit.Gate] implements. While connections are queued, a goroutine wakes each of
-// them when the gate admits or refuses it.
+// pacer limits the rate of new connections by making them wait. Its [admit.Gate] is a token bucket with a queue. While connections are
+// queued, a goroutine wakes each of them when the gate admits or refuses it.
 type pacer struct {
 	serving *sync.WaitGroup // The listener's wait group, to which the goroutine is added.
 
@@ -52,9 +52,9 @@ func (p *pacer) waiting() int {
 	return p.gate.Len()
 }
 
-// wait blocks until the rate limit admits a connection. from is the client's address. Only the [setup] of stream may call it. It returns
+// wait blocks until the rate limit admits a connection. from is the client's address. Call it only from the [setup] of stream. It returns
 // errTooMany if the gate refuses the client, and net.ErrClosed if the stream is aborted. It returns errLeftQueue if the client closes its
-// side, unless mayHalfClose says that the protocol allows that after a request.
+// side, unless mayHalfClose is set because the protocol allows a half-close after a request.
 func (p *pacer) wait(stream *relay.Conn, from netip.Addr, mayHalfClose bool) error {
 	p.mu.Lock()
 	if p.gate.Pass(time.Now()) {

@@ -21,9 +21,9 @@ const (
 	HTTP Protocol = "http"
 	// Auto detects the protocol of each connection from its first bytes. It can detect all the protocols above except TCP.
 	Auto Protocol = "auto"
-	// WebSocket is not a protocol of listeners, and is used only to match routes. On an Auto listener, it stands for a WebSocket request
-	// that offers the subprotocol mqtt, but is forwarded as an HTTP request instead of going to a broker. The routes for HTTP apply to such
-	// a request. So do the routes that refuse MQTTOverWebSocket, because the request could otherwise get around them.
+	// WebSocket is used only to match routes, and no listener has it. An Auto listener may forward a request for MQTT over WebSocket as
+	// plain HTTP, instead of sending it to a broker. Such a request has this protocol. The routes for HTTP apply to it. The routes that
+	// refuse MQTTOverWebSocket apply too, so that a client cannot get around them.
 	WebSocket Protocol = "websocket"
 )
 
@@ -38,8 +38,8 @@ type protocol struct {
 	framing     framing // How the client frames MQTT packets, or nil if the protocol carries no MQTT.
 	terminated  bool    // mqedge terminates the WebSocket, and the endpoint gets plain MQTT.
 	forwardable bool    // A load balancer can name the client in a header field, such as X-Forwarded-For.
-	answers     bool    // The first message of a client over a limit is read, so that the refusal can answer it.
-	opaque      bool    // The client may wait for the server to speak first, and may half-close after its request.
+	answers     bool    // A client that exceeds a limit is told so, in a response to its first message.
+	opaque      bool    // mqedge does not parse the stream. The server may speak first, and the client may half-close.
 	requests    bool    // The connection carries HTTP requests.
 	calls       bool    // The connection carries gRPC calls. These may be EMQX's hooks, on which all logins depend.
 }
@@ -55,9 +55,9 @@ var protocols = [...]protocol{
 	terminatedWebSocket: {name: MQTTOverWebSocket, framing: webSocketFraming{}, terminated: true, forwardable: true, answers: true},
 }
 
-// terminatedWebSocket is the index in protocols for a client of [MQTTOverWebSocket] whose WebSocket mqedge terminates. The entry has no
-// name of its own, because routes, filters, logs and metrics describe what the client speaks. So [protocolIndexOf] cannot find the entry
-// by name, and the entry has this fixed index after all other entries.
+// terminatedWebSocket is the index of the last entry in protocols, for clients whose WebSocket mqedge terminates. That entry is also named
+// [MQTTOverWebSocket], because routes, filters, logs and metrics describe what the client speaks. [protocolIndexOf] finds only the first
+// entry with a name, so this one needs a constant.
 const terminatedWebSocket = 6
 
 // endpointFraming returns how MQTT packets travel between mqedge and the endpoint, or nil if the protocol carries none.

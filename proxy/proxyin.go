@@ -48,7 +48,8 @@ func (s *setup) readProxyHeader() error {
 }
 
 // refuseProxyHeader makes sure that a PROXY header from an untrusted peer does not reach an endpoint. The parsers of TLS and plain MQTT
-// reject such a header anyway. For other protocols it peeks at the first bytes, so the client has to send before the server does.
+// reject such a header anyway. For other protocols, refuseProxyHeader waits for the client's first bytes and peeks at them. So a protocol
+// in which the server speaks first does not work for an untrusted peer.
 func (s *setup) refuseProxyHeader() error {
 	settings, p := s.settings, s.client.protocol()
 	isPlainMQTT := p.mqtt() && !p.forwardable

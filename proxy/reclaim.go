@@ -9,27 +9,30 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
+// This file keeps a flood of clients that send nothing from filling a listener's limits and locking real devices out. A connection holds a
+// slot in each limit that applies to it, such as MaxHalfOpen. A client is awaited while its setup waits for it to send something. It is
+// slow once it has been awaited for too long; see slow.go.
+
 const (
-	// sweepInterval is the minimum time between two sweeps.
+	// sweepInterval is the minimum time between two calls of [reclaimer.sweep].
 	sweepInterval = 100 * time.Millisecond
 	// While memory or open files are exhausted, a sweep closes up to minClosed + awaited/closedDivisor slow clients. It does not close
 	// them all at once, because the next sweep may find that this was enough.
 	minClosed, closedDivisor = 4, 8
 )
 
-// reclaimer closes a listener's slow clients (slow.go) when other connections need their slots in its limits. Devices on mobile networks
-// may need the whole timeout for a handshake or for CONNECT, so a slow client is left alone while there is capacity. But a flood of clients
-// that send nothing must not lock those devices out.
+// reclaimer closes a listener's slow clients when other connections need their slots. While there is capacity, it leaves slow clients
+// alone, because devices on mobile networks may need the whole timeout for a handshake or for CONNECT.
 //
 // A new connection that finds a limit full calls [reclaimer.reclaim]. For connections that already wait, a timer calls [reclaimer.sweep].
 type reclaimer struct {
-	maxAwaited atomic.Int64 // [Settings].SlowClients. Only beyondBudget uses it, so slots are reclaimed at a full limit even if it is 0.
+	maxAwaited atomic.Int64 // [Settings].SlowClients. 0 turns beyondBudget off, but not the reclaiming of slots.
 	connLimit  *connectionLimit
 	budget     *budget.Budget
 
 	mu      sync.Mutex
-	awaited awaitedList // The clients whose setups are waiting for them to send something.
-	ranking slowRanking
+	awaited awaitedList
+	ranking slowRanking // The order in which slow clients are closed.
 	// timer calls sweep. It becomes nil when a sweep finds no awaited client. Such a sweep closes nothing, so the listener need not wait
 	// for the timer when it stops.
 	timer *time.Timer
@@ -66,7 +69,7 @@ func (r *reclaimer) reclaim(needed slots, now time.Time) (freed slots, ok bool) 
 	conn, freed := c.conn, c.holds // Once the lock is released, c may be reused for another connection.
 	r.awaited.remove(c)
 	r.mu.Unlock()
-	conn.closeNow(reason.MaxHalfOpen) // Slow clients get this reason at every limit.
+	conn.closeNow(reason.MaxHalfOpen) // The reason is the same whichever limit was full.
 	return freed, true
 }
 
@@ -93,7 +96,7 @@ func (r *reclaimer) reclaimUpTo(n int64, needed slots, now time.Time) {
 	}
 }
 
-// beyondBudget returns how many of the awaited clients are too many for the memory and the open files. The result may be negative.
+// beyondBudget returns how many slow clients should be closed to save memory and open files. A result of 0 or less means none.
 func (r *reclaimer) beyondBudget(awaited int64) int64 {
 	switch limit := r.maxAwaited.Load(); {
 	case limit == 0:

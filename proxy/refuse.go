@@ -24,7 +24,8 @@ const (
 	refuseTimeout = 3 * time.Second
 )
 
-// readBeforeRefusing reads the first message of a client that is over a limit, so that the refusal can answer it.
+// readBeforeRefusing reads the client's first message, such as CONNECT, if err says that the client is over a connection limit. The client
+// can then be refused with a proper response instead of a close.
 func (s *setup) readBeforeRefusing(err error) {
 	if r, ok := errors.AsType[*refusal](err); !ok || !r.overLimit || !s.client.protocol().answers {
 		return
@@ -35,7 +36,7 @@ func (s *setup) readBeforeRefusing(err error) {
 	}
 	s.shortenTimeouts(refuseTimeout)
 	if s.readProxyHeader() == nil && s.handshake() == nil {
-		s.handler.read(s) // Even after an error, the limit stays the reason.
+		s.handler.read(s) // An error is ignored: the client is refused because of the limit anyway.
 	}
 }
 
@@ -47,8 +48,8 @@ func (s *setup) shortenTimeouts(timeout time.Duration) {
 	s.settings, s.refusing = &short, true
 }
 
-// sendRefusal sends the response to a refused client, unless it is nil. An HTTP client may read the response only after it has sent its
-// whole body, so the body is read and discarded. Meanwhile the connection counts towards maxRefusing instead of the listener's limits.
+// sendRefusal sends answer, which may be nil, to a refused client. Some HTTP clients read nothing until they have sent their whole body,
+// so the body is read and discarded. Meanwhile the connection counts towards maxRefusing instead of the listener's limits.
 func (s *setup) sendRefusal(answer []byte) {
 	if answer == nil || !s.http.uploads() {
 		s.stream.sendFinal(answer)

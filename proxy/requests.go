@@ -20,16 +20,16 @@ import (
 // request announces the close. Without the wait, a request that is already on its way would be lost. [EndIdle] does not wait.
 const nextRequestWait = 5 * time.Second
 
-// requests represents a connection while the HTTP server of package web serves it, and is that connection's [relay.Pair]. It implements
-// [web.Owner], through which the server gets a decision for each request, and [traffic].
+// requests links an HTTP connection to the server in package web. As a [web.Owner], it tells the server what to do with each request. As a
+// [relay.Pair] and a [traffic], it lets the listener close and inspect the connection like any other.
 type requests struct {
 	*web.Conn
 	sender
 	conn       *conn
 	netConn    net.Conn       // The socket outside the event loop, from [relay.Independent].
 	redirect   bool           // the client sends HTTP where TLS is required
-	halfOpen   bool           // It holds a slot in halfOpenLimit until Begun.
-	clientWait *awaitedClient // It lets the [reclaimer] close an HTTP/2 client that sends no request. It is nil after Begun.
+	halfOpen   bool           // The connection counts against halfOpenLimit until its first request.
+	clientWait *awaitedClient // Lets the [reclaimer] close an HTTP/2 client that sends no request. Nil after Begun.
 }
 
 // Begun is called when the first request has arrived, or before Done if there was none.
@@ -125,9 +125,10 @@ func (c *requests) upstreamFor(s *Settings, r *http.Request) string {
 	return ""
 }
 
-// continueWithMQTT switches an HTTP connection to MQTT over WebSocket, because a load balancer may send the upgrade on a reused connection.
-// The socket returns to the event loop with a new [setup] and a new conn, because much of a served conn must never change. The new conn
-// takes over the previous conn's slots in the limits, and does not count as accepted again.
+// continueWithMQTT switches an HTTP connection to MQTT over WebSocket. A load balancer may request that on a reused connection.
+//
+// The socket returns to the event loop. It gets a new [setup] and a new conn, because many fields of a conn must not change once it is
+// served. The new conn replaces the previous one in the connection limits, and does not count as accepted again.
 func (c *requests) continueWithMQTT(unread []byte) (web.Successor, error) {
 	client, tcp, err := relay.Dependent(c.netConn, unread)
 	if err != nil {

@@ -29,8 +29,8 @@ func (s *Settings) missingServerName(c *client, peer *access.Peer, r *access.Req
 	return nil // This listener does not look for a name, so sending one would not help.
 }
 
-// intendedRequest describes an HTTP request with the protocol that its client meant to use, for missingServerName. That may not be HTTP,
-// because a listener with [Auto] treats MQTT over WebSocket and gRPC as plain HTTP if no route takes them.
+// intendedRequest describes r for missingServerName. A listener that detects the protocol ([Auto]) treats MQTT over WebSocket and gRPC as
+// plain HTTP if no route takes them. The result names the protocol that the client meant to use instead.
 func (s *Settings) intendedRequest(r *http.Request) *access.Request {
 	isCall := r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 	switch {

@@ -38,7 +38,7 @@ type Calls interface {
 	Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error)
 }
 
-// Route configures which upstream clients go to, and how they reach it. With Auto, only one of Calls, Requests and Upstream is set.
+// Route names an upstream, and says how clients reach it. With protocol Auto, only one of Calls, Requests and Upstream is set.
 type Route struct {
 	Name           string             // the upstream's name
 	Calls          Calls              // for GRPC, which uses no other field
@@ -47,7 +47,7 @@ type Route struct {
 	Dialer         dial.Dialer        // how the endpoints of Upstream are reached
 	WebSocketPort  int                // with Auto: the endpoints' port for MQTTOverWebSocket; 0 = the port in their address
 	ConnackTimeout time.Duration      // for the response to CONNECT; it also limits how long further endpoints are tried
-	MaxConnackWait time.Duration      // if longer, it replaces ConnackTimeout while no other endpoint would be faster; not for live moves
+	MaxConnackWait time.Duration      // ConnackTimeout is extended up to this while no other endpoint would be faster; not in live moves
 	Tries          int                // the maximum number of endpoints to try for one connection; 0 = all
 	HashKey        string             // what the pool hashes on: client_id, username, source_ip, source_net or sni; "" = no hashing
 	MoveLive       bool               // MQTT: CONNECT is kept, so that clients can move to another endpoint while they stay connected
@@ -72,8 +72,8 @@ type (
 	Choice = access.Choice[Route]
 )
 
-// Settings are the settings of a listener that a reload may change. The current Policy decides about each CONNECT, request and call. Apart
-// from that, a connection keeps the settings with which it was served.
+// Settings are the settings of a listener that a reload may change. An open connection keeps its old settings, except that each CONNECT,
+// HTTP request and gRPC call is checked against the latest Policy.
 type Settings struct {
 	Protocol Protocol
 	Policy
@@ -82,7 +82,7 @@ type Settings struct {
 	CallerTCP        relay.TCP      // It replaces TCP once a connection turns out to be for gRPC.
 	TLS              *tls.Config    // nil = plain TCP from clients
 	Certificates     *certs.Store   // the source of the TLS configuration; its CRLs and other rules also apply to open connections; may be nil
-	ClientsVerified  bool           // the TLS configuration verifies all client certificates itself, so VerifiedChains may be empty
+	ClientsVerified  bool           // TLS verifies every client certificate, even if tls.ConnectionState.VerifiedChains stays empty
 	Identity         certs.Identity // the field of a client certificate that is used instead of its common name (tls.identity)
 	MaxRecordSize    int            // The maximum payload of TLS records to clients; 0 means the default of the relay.
 	StdRecords       bool           // crypto/tls handles the TLS records of clients instead of the relay.
@@ -113,8 +113,8 @@ type Settings struct {
 	MaxWaiting          int           // how many connections beyond MaxConnections wait for others to end; 0 = none
 	MaxWait             time.Duration // how long each of them waits
 	MaxConnectionsPerIP int           // 0 = no limit
-	MaxHalfOpen         int           // the maximum of connections that are not served yet; 0 = no limit
-	// SlowClients is how many setups may be waiting for their clients to send something. Beyond that, or while memory or open files are
+	MaxHalfOpen         int           // how many connections may be in their handshake or login; 0 = no limit
+	// SlowClients is how many new connections may wait for bytes from their clients. Beyond that, or while memory or open files are
 	// short, the [reclaimer] closes slow clients. 0 turns both rules off.
 	SlowClients int
 
@@ -146,8 +146,8 @@ func (s *Settings) routeTo(upstream string) *Route {
 	return nil
 }
 
-// keepAliveTimeout returns how long a client may be silent, given its keepalive in seconds. Without KeepAliveMultiplier it is at least
-// IdleTimeout, and so only a last resort, because EMQX can lengthen a connected client's keepalive without sending a packet.
+// keepAliveTimeout returns how long a client may be silent, given its keepalive in seconds. Without KeepAliveMultiplier, enforcing the
+// keepalive is left to EMQX, which can lengthen it without sending a packet. The result is then only a last resort of at least IdleTimeout.
 func (s *Settings) keepAliveTimeout(keepAlive uint16) time.Duration {
 	if s.KeepAliveMultiplier != 0 {
 		return keepAlives(keepAlive, s.KeepAliveMultiplier)
@@ -163,9 +163,11 @@ func (s *Settings) facts(client netip.Addr) refused.Facts {
 	return refused.Facts{InDeny: s.Deny != nil && s.Deny.Match(client), MaxConnections: s.MaxConnections, MaxConnectionsPerIP: s.MaxConnectionsPerIP}
 }
 
-// grpcUpstreamFor returns the carrier, which is the upstream that reads a peer's gRPC connection. It is nil if no route leads the peer's
-// calls anywhere. perCall means that the route can differ from call to call. The carrier then has to pass some calls on to other upstreams,
-// so the last reachable route, the most general, supplies it. forwarder says that the peer is a load balancer that names its clients.
+// grpcUpstreamFor returns the upstream that takes a peer's gRPC connection (the carrier), or nil if no route leads to a gRPC upstream.
+// forwarder says that the peer is a load balancer that names its clients.
+//
+// perCall means that the route can differ from call to call. The carrier is then the upstream of the last possible route, which is the most
+// general. It passes on the calls that are routed to other upstreams.
 func (s *Settings) grpcUpstreamFor(peer *access.Peer, forwarder bool) (carrier Calls, perCall bool) {
 	reachable := s.Reachable(peer, string(GRPC), forwarder)
 	for _, r := range reachable {

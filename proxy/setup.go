@@ -66,8 +66,8 @@ type refusesSilently struct{}
 
 func (refusesSilently) answer(*setup, *refusal) []byte { return nil }
 
-// newSetup returns the setup of a new connection. Setups come from a pool, because a discarded setup would leave a gap between the
-// long-lived objects of the connections. Such gaps would waste half of that memory.
+// newSetup returns the setup of a new connection. Setups are reused to avoid heap fragmentation. Freed setups would leave gaps between the
+// connections' long-lived objects, and waste half of that memory.
 func newSetup(a *arrival) *setup {
 	l, tcp := a.conn.listener, a.pending.tcp
 	s, reused := l.setups.Get().(*setup)
@@ -129,7 +129,7 @@ func (s *setup) steps() error {
 	if err := s.handshake(); err != nil {
 		return err
 	}
-	if s.conn.Revoked() { // A new CRL may have been applied to the open connections before this connection had its certificate chains.
+	if s.conn.Revoked() { // A CRL may have been loaded during the handshake, when this client's certificate was not known yet.
 		return &refusal{reason: reason.Revoked, status: 403}
 	}
 	if err := s.handler.read(s); err != nil { // With Auto, this detects the protocol and changes the handler.
@@ -191,7 +191,7 @@ func (s *setup) serve(add func() (relay.Pair, error)) error {
 	if err != nil {
 		s.listener.logins.Cancel(s.conn.id)
 	}
-	// A CONNACK that refuses the client is relayed too, but that client is not served. With fromHTTP, it was counted earlier.
+	// Do not count a client that the endpoint's CONNACK refuses (a code above 0), or a connection that was already counted as HTTP.
 	if err == nil && s.client.connackCode <= 0 && !s.fromHTTP {
 		s.listener.served.Add(1)
 	}

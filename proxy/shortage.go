@@ -11,17 +11,17 @@ import (
 )
 
 // While memory or open files are exhausted, a listener with a health path still accepts a few connections at a time, so that a load
-// balancer's health check gets a response. The check waits in the kernel's accept queue behind all other clients, so each connection gets
-// only short timeouts.
+// balancer's health check gets a response. The check waits in the kernel's accept queue behind other clients. Those must be dealt with
+// quickly, so the timeouts are short.
 const (
-	// shortageFirstByteTimeout suffices at any distance, because the first bytes follow the TCP handshake at once.
+	// shortageFirstByteTimeout is enough even for a distant client, whose first bytes directly follow its ACK of the TCP handshake.
 	shortageFirstByteTimeout = 100 * time.Millisecond
 	// shortageStepTimeout applies to each of the PROXY header, the TLS handshake and the request.
 	shortageStepTimeout = time.Second
 )
 
-// answerShortage replaces the steps of the [setup] for such a connection; see [budget.OnlyToAnswer]. It responds to an HTTP/1.1 request
-// with 503, and always returns a refusal.
+// answerShortage handles a connection that was accepted during a shortage ([budget.OnlyToAnswer]), instead of the normal [setup] steps. It
+// responds to an HTTP/1.1 request with 503, and always returns a refusal.
 func (s *setup) answerShortage() error {
 	shortage := &refusal{reason: reason.LocalLimit, status: http.StatusServiceUnavailable, err: budget.ErrUsedUp}
 	s.shortenTimeouts(shortageStepTimeout)

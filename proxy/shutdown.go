@@ -11,23 +11,23 @@ import (
 
 // This file has the steps that package edge takes to end a process's connections, in a shutdown or after an upgrade.
 //
-// EMQX needs its hooks, which are gRPC calls, until the last client is gone. So this file distinguishes two kinds of connections, on any
-// listener: callers are or may become gRPC connections, and clients are all others. Callers are closed last.
+// EMQX makes gRPC calls (hooks) through mqedge, and needs them until the last client is gone. So gRPC connections are closed last. In this
+// file, a "caller" is a connection that is or may become a gRPC connection, and a "client" is any other connection.
 
 const pollInterval = 20 * time.Millisecond
 
 // Split returns the listeners that are only for gRPC, and the others.
-func Split(listeners []*Listener) (calls, others []*Listener) {
+func Split(listeners []*Listener) (grpc, others []*Listener) {
 	return split(listeners, func(s *Settings) bool { return s.Protocol.properties().calls })
 }
 
 // KeepCalls makes the listeners that can serve gRPC refuse all other protocols from now on. It returns those listeners, and the others.
-func KeepCalls(listeners []*Listener) (calls, others []*Listener) {
-	calls, others = split(listeners, (*Settings).servesCalls)
-	for _, l := range calls {
+func KeepCalls(listeners []*Listener) (grpc, others []*Listener) {
+	grpc, others = split(listeners, (*Settings).servesCalls)
+	for _, l := range grpc {
 		l.onlyGRPC.Store(true)
 	}
-	return calls, others
+	return grpc, others
 }
 
 func split(listeners []*Listener, match func(*Settings) bool) (matching, others []*Listener) {
@@ -67,8 +67,8 @@ func (c *conn) mayCall() bool {
 	return c.client.protocol().calls || undecided
 }
 
-// Settle waits until all connections of the listeners are served or closed, or ctx ends. It is for clients that reached the old process
-// during an upgrade. The listeners must no longer accept connections.
+// Settle waits until no connection of the listeners is still being set up, or ctx ends. In an upgrade, it lets the clients that have just
+// reached the old process finish connecting. The listeners must no longer accept connections.
 func Settle(ctx context.Context, listeners []*Listener) {
 	poll(ctx, func() bool { return isEmpty(connsOf(listeners, func(c *conn) bool { return !c.isServed() })) })
 }
@@ -89,8 +89,8 @@ func SpareResponses(listeners []*Listener, until time.Time) {
 	}
 }
 
-// FinishDrain ends the gradual drain of a shutdown. It closes the remaining clients and endless responses gracefully, with only their
-// minimum grace periods. Clients that are not served yet are closed without a packet. FinishDrain does not wait.
+// FinishDrain ends the gradual drain of a shutdown. It gracefully closes the remaining clients and HTTP responses without a Content-Length,
+// with the minimum grace periods. Clients that are still being set up are closed without a packet. FinishDrain does not wait.
 func FinishDrain(listeners []*Listener) {
 	for c := range connsOf(listeners, (*conn).isClient) {
 		c.closeSoon(reason.Shutdown, 0)
@@ -138,8 +138,8 @@ func CloseClients(listeners []*Listener) (closed int) {
 	return closed
 }
 
-// DrainCalls closes each gRPC connection as soon as it has no call in flight. A peer that has just connected has a call to make, so
-// DrainCalls first lets its setup finish, unless ctx ends. It does not wait until all are closed. The listeners must no longer accept.
+// DrainCalls makes each gRPC connection close as soon as it has no call in flight. A peer that is still connecting is about to make a call,
+// so DrainCalls first waits for its setup, or until ctx ends. It does not wait for the closes. The listeners must no longer accept.
 func DrainCalls(ctx context.Context, listeners []*Listener) {
 	poll(ctx, func() bool {
 		waiting := false

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// This file decides which clients are slow, and which of them the [reclaimer] closes first to free a slot in one of the listener's limits.
-// Every client gets a grace period for each step of its setup; see [awaitedClient]. Without one, each device in a reconnect storm would be
-// closed for the next device, and none would finish.
+// When a listener is at a connection limit, the [reclaimer] frees a slot by closing a client that is slow to log in. This file decides
+// which clients are slow, and which is closed first. Every client gets a grace period for each step, such as the TLS handshake or CONNECT.
+// Otherwise, in a reconnect storm, each new device would displace the previous one, and none would finish.
 
 const (
-	// silentAfter is how long a client may take for its first byte. That byte follows the TCP handshake at once, at any distance, so this
-	// only has to allow for a lost segment or two.
+	// silentAfter is how long a client may take for its first byte. Clients send it right after the TCP handshake, so this only has to
+	// allow for a lost segment or two.
 	silentAfter = 5 * time.Second
-	// slowAfter is how long a client that has begun may take for one step. A small device can compute for many seconds in its handshake,
-	// so a pause within a step proves nothing. EMQX itself allows 15 s.
+	// slowAfter is how long a client that has sent something may take for one step. A small device can compute for many seconds in its
+	// handshake. EMQX itself allows 15 s.
 	slowAfter = 20 * time.Second
 	// rankingLifetime is how long a [slowRanking] is reused, so that a flood at a full limit does not cause a search for each connection.
 	rankingLifetime = 250 * time.Millisecond

@@ -35,7 +35,7 @@ type Stats struct {
 	Protocols    map[string]int    `json:"protocols"`        // the same by protocol
 	Routes       []RouteStats      `json:"routes,omitempty"` // in configuration order, with the default upstream last; nil without routes
 
-	// Declined splits the refusals with the reason upstream_declined by the lower-case name of the code in the endpoint's CONNACK.
+	// Declined counts the clients that an endpoint has refused (upstream_declined), by the lower-case name of the CONNACK code.
 	Declined map[string]uint64 `json:"declined,omitempty"`
 	// RefusedRequests counts, by reason, the HTTP requests that were not served and the gRPC calls that the listener refused.
 	RefusedRequests map[string]uint64 `json:"refused_requests,omitempty"`
@@ -48,7 +48,7 @@ func (s *Stats) LastRefusalDetail(why string) (detail string, found bool) {
 	return strings.CutPrefix(s.LastRefusal, withDetail(why, ""))
 }
 
-// withDetail returns the text of a refusal as LastRefusal has it. The API has the reason and the details in this one field.
+// withDetail formats a refusal for Stats.LastRefusal.
 func withDetail(why, detail string) string { return why + ": " + detail }
 
 // Stats returns the counters.
@@ -61,7 +61,8 @@ func (l *Listener) Stats() Stats {
 	return s
 }
 
-// counters returns the counters for the metrics. Unlike Stats, it counts some upstream_declined as closed; see [conn.countDeclined].
+// counters is like Stats, but for the metrics. If an endpoint has refused a client for a cause such as a wrong password, the client
+// counts as closed instead of refused, so that it triggers no alert; see [conn.countDeclined].
 func (l *Listener) counters() Stats {
 	s := Stats{
 		Active:       l.conns.len(),
@@ -104,7 +105,7 @@ type usage struct {
 	tlsVersion tlsVersion
 	mqttLevel  byte // 0 without MQTT
 	protocol   Protocol
-	upstream   string // "" if each request or call has its own
+	upstream   string // "" if each HTTP request or gRPC call is routed separately
 }
 
 func usageOf(c *client, upstream string) usage {

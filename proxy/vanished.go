@@ -13,15 +13,16 @@ import (
 )
 
 const (
-	// vanishedAfter is how long a TCP ACK may be overdue before the endpoint's host counts as gone, which takes ten rounds of checks. With
-	// the time to detect that the endpoint is down, that makes about a minute.
+	// vanishedAfter is how long a connection may wait for a TCP ACK before the endpoint's host counts as gone. It is just under ten rounds.
+	// Together with the time to detect that the endpoint is down, clients wait about a minute.
 	vanishedAfter = 38 * time.Second
-	// fastKeepAlive is the TCP keepalive time while an endpoint is down. Several probes fit into vanishedAfter. Sockets get a random time
-	// between half and all of the configured one, so this value is below half of the default, in order to replace every such time.
+	// fastKeepAlive is the TCP keepalive time while an endpoint is down. Several probes fit into vanishedAfter. By default, sockets have a
+	// random keepalive time of 15 to 30 s. fastKeepAlive is below that range, so that it speeds up every socket.
 	fastKeepAlive = 14 * time.Second
-	// A round starts every roundInterval. It visits the connections in batches, so that neither probes nor resets come in one burst.
+	// A round is one check of all connections to endpoints that are down. It works in batches, to avoid a burst of probes or resets.
 	roundInterval, batchesPerRound = 4 * time.Second, 200
-	// maxProbeBatch is half of the default net.core.netdev_max_backlog. Beyond 100,000 connections the rounds get longer.
+	// maxProbeBatch limits a batch to half of the kernel's default packet queue (net.core.netdev_max_backlog). Beyond 100,000 connections,
+	// a round therefore takes longer than roundInterval.
 	maxProbeBatch = 500
 )
 
@@ -29,14 +30,14 @@ const (
 // makes the kernel send TCP keepalive probes more often on that endpoint's connections. It resets the connections that get no ACK, provided
 // that another endpoint works.
 //
-// It does not shorten TCP_USER_TIMEOUT instead. That would also hit an endpoint that merely reads nothing, and would stay in force after a
-// handover to a process that does not know of it.
+// A short TCP_USER_TIMEOUT could end these connections too. But it would also hit a live endpoint that merely reads nothing, and it would
+// stay on the sockets after an upgrade, unknown to the new process.
 type HostWatch struct {
 	pool      *balancer.Pool
 	listeners func() []*Listener
 	tcp       atomic.Pointer[relay.TCP]
 
-	round, limit time.Duration // Tests shorten them.
+	round, limit time.Duration // roundInterval and vanishedAfter, except in tests.
 	trackers     map[*conn]*ackTracker
 }
 
@@ -63,7 +64,7 @@ func (w *HostWatch) Run(ctx context.Context) {
 	}
 }
 
-// check runs one round. Connections that are no longer suspect get their usual probes back.
+// check runs one round. A connection is suspect while its endpoint is down. Afterwards it gets its usual keepalive time back.
 func (w *HostWatch) check(ctx context.Context) {
 	usual := *w.tcp.Load()
 	var down []balancer.EndpointID
