@@ -12,7 +12,8 @@ type Socket interface {
 	Local() netip.AddrPort
 }
 
-// Peer is what a connection says about its client before any request. It may be copied.
+// Peer holds what is known about a client before its first request: its address and TLS details. They come from the socket, a load
+// balancer's PROXY header, or the TLS handshake. A Peer may be copied.
 type Peer struct {
 	header     proxyheader.Header // The addresses and TLS details. Destination is unset while socket is set.
 	socket     Socket             // nil after Detach, or once a PROXY header has given the addresses
@@ -33,8 +34,10 @@ func (p *Peer) Addr() netip.AddrPort { return p.header.Source }
 // Offloaded reports whether a load balancer has described the TLS connection in its PROXY header.
 func (p *Peer) Offloaded() bool { return p.offloaded }
 
-// UseHeader adopts the PROXY header of a peer for which [Policy.SendsHeader] is true. With TLS passthrough, a load balancer may send only
-// the server name. That name is ignored if mqedge terminates TLS, because the handshake gives more details.
+// UseHeader takes the addresses and TLS details from a PROXY header. Call it only if [Policy.SendsHeader] is true for the peer.
+//
+// A load balancer that passes TLS through may send only the server name. If mqedge terminates TLS, that name is ignored, because mqedge's
+// own handshake gives more details.
 func (p *Peer) UseHeader(h proxyheader.Header, terminatesTLS bool) {
 	if !h.Source.IsValid() {
 		return

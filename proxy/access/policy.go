@@ -59,8 +59,9 @@ type Request struct {
 	Target             string // path and query, as received
 	ClientID, Username string
 
-	// BeforeConnect asks where a client would go whose CONNECT has not arrived yet. Such a decision must not be used to admit it. With
-	// AnyName, its client id and user name are assumed to match any route that does not refuse it. Otherwise they are empty.
+	// BeforeConnect asks for a prediction of the route, because the client's CONNECT has not arrived yet. Such a decision must not be used
+	// to admit the client. The unknown client id and user name count as empty. With AnyName, they instead match every route that does not
+	// refuse clients.
 	BeforeConnect, AnyName bool
 }
 
@@ -133,8 +134,9 @@ func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, er
 	return c, p.checkAddress(c.Addr().Addr())
 }
 
-// Upholds reports whether cached decisions that admitted the peer's requests are still valid. It checks the address again, because list
-// files and blocks change without a reload. With routes, or for a load balancer's clients, that check is not enough, so it returns false.
+// Upholds reports whether the caller may reuse an earlier decision that admitted a request of the peer. List files and blocks change
+// without a reload, so Upholds checks the peer's address again. It always returns false if there are routes or the peer is a load balancer,
+// because the decision then depends on more than that address.
 func (p *Policy[U]) Upholds(peer *Peer) bool {
 	if p.Routes != nil || p.Forwards(peer) {
 		return false

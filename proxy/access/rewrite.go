@@ -95,15 +95,15 @@ func cutSegments(path, prefix string) (rest string, ok bool) {
 	return path[end:], decode(path[:end]) == prefix
 }
 
-// leavesRoot reports whether some server would find dot segments or a leading //host in the path that remains after stripping. These could
-// lead to a path that the routes have not checked, because the routes saw the path with its prefix.
+// leavesRoot reports whether any kind of server could read "." or ".." segments, or a leading //host, in a stripped path. The routes have
+// checked only the path with its prefix, so such a request could reach a path that they do not allow.
 func leavesRoot(path string) bool {
 	_, all, err := interpretationsOf(path)
 	return err != nil || slices.ContainsFunc(all, func(r interpretation) bool { return r.resolved || strings.HasPrefix(r.path, "//") })
 }
 
-// Location reverses the route's change of the path in a response's Location header. public is the host that the client has asked for.
-// internal are the endpoint's own names, which the client may be unable to reach, so they are removed. A URL of another host is unchanged.
+// Location undoes the route's path change in a response's Location header. public is the host that the client has asked for. internal lists
+// the endpoint's own names. The client may be unable to reach them, so such a URL loses its host. URLs of other hosts are unchanged.
 func (o *Outgoing) Location(location, public string, internal ...string) string {
 	u, err := url.Parse(location)
 	if o.Target == "" || err != nil || u.Opaque != "" || u.User != nil {

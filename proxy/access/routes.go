@@ -7,12 +7,12 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// Routes are the routes of a listener.
+// Routes are the routes of a listener, which decide where each client goes. U is the caller's type for an upstream.
 type Routes[U any] struct {
 	Table *route.Table
 	// Choices has one entry for each rule of Table, in the same order, and a last entry for clients that match no rule.
 	Choices []Choice[U]
-	// PassedThrough means TLS passthrough with rules on the server name, which must then be read from the ClientHello.
+	// PassedThrough is set if rules match on the TLS server name, but mqedge does not terminate TLS. It then reads the ClientHello itself.
 	PassedThrough bool
 }
 
@@ -40,7 +40,7 @@ func (r *Routes[U]) WithShares(shares []route.Share) *Routes[U] {
 // ChoiceOf returns the route that a connected client would get now. c must have the host and the path from the client's [Decision].
 func (r *Routes[U]) ChoiceOf(c *route.Client) *Choice[U] { return &r.Choices[r.find(c, false)] }
 
-// find returns the index into Choices for a client. anyName is as in [Request].
+// find returns the index into Choices for a client. With anyName, its client id and user name match every rule that does not refuse.
 func (r *Routes[U]) find(c *route.Client, anyName bool) int {
 	if anyName {
 		return r.index(r.Table.FindAnyName(c, func(i int) bool { return !r.Choices[i].refuses() }))
@@ -83,8 +83,8 @@ func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
 	return err
 }
 
-// findPath returns the route for a path. The endpoint gets the path unchanged, and mqedge cannot know which [interpretation] it will use.
-// So the route of the usual interpretation, at usualIndex, is only the default:
+// findPath returns the route for a path. Web servers interpret paths differently: some read /public/..;/admin as /admin. The endpoint gets
+// the path unchanged, so every [interpretation] is checked. The route of the usual one, at usualIndex, is only the default:
 //   - If another interpretation is refused or redirected, so is the request.
 //   - If another interpretation gets a different upstream or rewrite, the path may be refused as ambiguous.
 func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual string, others []interpretation) (_ *Choice[U], err error) {
@@ -92,8 +92,8 @@ func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual s
 	if chosen.refuses() {
 		return chosen, nil
 	}
-	// Many servers treat /admin and /admin/ alike, so a refusal of the other spelling counts too. Only earlier routes count. Otherwise a
-	// final route that refuses everything else would refuse each path that is permitted in only one spelling.
+	// Many servers treat /admin and /admin/ alike, so a route that refuses one spelling also refuses the other. This applies only to routes
+	// before usualIndex. Otherwise a final catch-all refusal would block every path that is permitted in only one spelling.
 	refusedEarlier := func(path string) *Choice[U] {
 		if i := find(toggleSlash(path)); i < usualIndex && r.Choices[i].refuses() {
 			return &r.Choices[i]

@@ -1,20 +1,21 @@
 package access
 
-// LacksServerName reports whether a client has no server name (SNI), and a route would admit the client if it had the right one. It is for
-// explaining a refusal, and must not be used to admit the client.
+// LacksServerName reports whether a client has sent no TLS server name (SNI), although the right name would have led it to an upstream.
+// Use it only to explain a refusal, never to admit a client.
 func (p *Policy[U]) LacksServerName(peer *Peer, r *Request) bool {
 	if p.Routes == nil {
 		return false
 	}
-	d, _ := p.Decide(peer, r) // A client that is refused before the routes has no Choice.
-	// Choice is not the route at d.position if an unusual interpretation of the path was refused. A server name might not help then.
+	d, _ := p.Decide(peer, r)
+	// d.position is the route that matches the usual reading of the path. d.Choice differs if the client was refused before routing,
+	// or because its path is ambiguous. A server name might not help in those cases.
 	gotUsualRoute := d.Choice == &p.Routes.Choices[d.position]
 	if !gotUsualRoute || d.Client.ServerName() != "" {
 		return false
 	}
 	c := d.Client.routeClient(r)
 	c.Host, c.Path = d.Host, d.Path
-	for rule := range d.position { // Only a rule before the one that has matched could change the result.
+	for rule := range d.position { // The first matching route wins, so only earlier routes matter.
 		if p.Routes.Choices[rule].Upstream != "" && p.Routes.Table.MeetsAllButServerName(rule, &c) {
 			return true
 		}

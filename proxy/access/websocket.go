@@ -5,7 +5,7 @@ import "strings"
 // mqttPath is the only path at which EMQX serves MQTT over WebSocket by default.
 const mqttPath = "/mqtt"
 
-// servesPath reports whether a client may ask for its path. That is always so, except for MQTT over a WebSocket that mqedge terminates.
+// servesPath reports whether the URL path of a request is acceptable. It only restricts MQTT over a WebSocket that mqedge terminates.
 //
 // EMQX refuses every path but /mqtt, and routes rely on that. For example, they may refuse /mqtt outside 10.0.0.0/8, and pass all other
 // paths on. If mqedge terminates the WebSocket, EMQX no longer sees the path, so anybody could get in by asking for /x. Therefore any path
@@ -13,7 +13,7 @@ const mqttPath = "/mqtt"
 //
 // A result of true does not admit the client. The routes still decide in their order, and may refuse the client.
 func (p *Policy[U]) servesPath(c *Client, r *Request) bool {
-	// Before CONNECT the question is only whether the client speaks MQTT, and a route that names its path may need its client id.
+	// The check waits for CONNECT, because the route that names the path may also depend on the client id.
 	if !p.TerminateWebSocket || r.Protocol != "mqtt_ws" || r.BeforeConnect {
 		return true
 	}
@@ -25,9 +25,10 @@ func (p *Policy[U]) servesPath(c *Client, r *Request) bool {
 }
 
 // hasRouteForPath reports whether a route with an upstream names the client's path. The client must match the route's other conditions
-// too, or a path that is meant for a few clients would admit everybody.
+// too. Otherwise a path that is meant for a few clients would admit everybody.
 //
-// A route such as `path: /` also covers /mqtt. It does not count if an earlier route refuses the client at /mqtt.
+// A broad route such as `path: /` also matches /mqtt. Such a route is ignored if the client would be refused at /mqtt, because the client
+// could otherwise get around the refusal by asking for /x.
 func (r *Routes[U]) hasRouteForPath(client *Client, request *Request) bool {
 	atOwnPath := client.routeClient(request)
 	atOwnPath.Host, _ = hostOf(request.Host)                 // An ambiguous host is empty, and matches no condition.
