@@ -20,7 +20,7 @@ import (
 
 const (
 	defaultBuffer = 1 << 20
-	// fullBatch is how many buffered bytes make the writer write at once. With a small buffer, half the buffer does.
+	// The writer goroutine (see [Log.Run]) stops waiting for more lines once fullBatch bytes are buffered, or half the buffer is full.
 	fullBatch = 64 << 10
 )
 
@@ -46,7 +46,7 @@ type Log struct {
 
 	flushTimeout   time.Duration // how long Run may take to write the remaining lines when it ends
 	retryInterval  time.Duration // pause after a failed write
-	reportInterval time.Duration
+	reportInterval time.Duration // how often lost lines are reported
 
 	reopenErr   problem.Latest // The result of the latest Reopen.
 	overflowErr problem.Latest // errSlow while lines are lost because the buffer is full.
@@ -55,7 +55,7 @@ type Log struct {
 	lines         chan struct{}      // signals that lines are waiting; capacity 1
 	batchFull     chan struct{}      // signals that a full batch is waiting
 	urgent        chan struct{}      // signals that nextOut is set, or that Flush waits
-	flushes       chan chan struct{} // The writer closes each of these after its next attempt to write.
+	flushes       chan chan struct{} // requests from Flush; the writer closes each after its next attempt to write
 
 	mu           sync.Mutex // never held during a system call
 	waiting      []byte     // complete lines that the writer has not taken yet
@@ -101,7 +101,7 @@ func New(name string, out io.WriteCloser, o Options) *Log {
 	}
 }
 
-// Log formats r and buffers the line. If the buffer is full the line is lost. It never blocks.
+// Log formats r and buffers the line. If the buffer is full the line is lost.
 func (l *Log) Log(r *Record) {
 	if l == nil {
 		return
@@ -118,7 +118,7 @@ func (l *Log) Log(r *Record) {
 	batch := min(fullBatch, l.maxBuffered/2)
 	batchFull := oldLen <= batch && len(l.waiting) > batch
 	l.mu.Unlock()
-	if oldLen == 0 { // The writer takes further lines together with the first.
+	if oldLen == 0 { // Otherwise the first buffered line has already woken the writer.
 		beat.Wake(l.lines)
 	}
 	if batchFull {
@@ -245,8 +245,8 @@ func openFile(path string) (*os.File, error) {
 	return f, nil
 }
 
-// duplicateStdout returns a duplicate of standard output, which can be closed, and for which a broken pipe is an
-// error. For descriptor 1 itself the Go runtime would end the process.
+// duplicateStdout returns a duplicate of standard output, which the log may close. It also makes a broken pipe an ordinary error. On
+// descriptor 1 itself, a broken pipe makes the Go runtime end the process.
 func duplicateStdout() (*os.File, error) {
 	syscall.ForkLock.RLock()
 	fd, err := syscall.Dup(syscall.Stdout)

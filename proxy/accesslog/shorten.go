@@ -5,9 +5,9 @@ import "github.com/mqedge/mqedge/internal/safetext"
 // minText is the size in bytes below which shortening a text gains nothing.
 const minText = 16
 
-// appendWithin is [Format.Append] for a line of at most size bytes; 0 means no limit. It shortens the longest texts instead of the line,
-// so that JSON stays valid and a client cannot push the status or the reason out of its line. Only a template that is itself too long
-// can exceed the size.
+// appendWithin is [Format.Append] for a line of at most size bytes; 0 means no limit. Truncating the line would break JSON, and a long
+// client id could push the status out of the line. So appendWithin shortens the longest fields until the line fits. Only a template that is
+// itself too long can exceed the size.
 func (f *Format) appendWithin(dst []byte, r *Record, size int) []byte {
 	start := len(dst)
 	dst = f.Append(dst, r)

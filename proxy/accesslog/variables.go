@@ -15,7 +15,7 @@ type appender func(dst []byte, r *Record) []byte
 type variable struct {
 	name   string
 	text   appender // as nginx prints it
-	number appender // for JSON, if the value is a number there; nil = text, quoted
+	number appender // prints the value as a JSON number; if it is nil, JSON gets text as a string
 	needs  Need
 }
 
@@ -73,8 +73,8 @@ func number(name string, a appender) variable {
 	return variable{name: name, text: a, number: a}
 }
 
-// perAttempt returns a variable for a byte count. As in nginx, a template prints one count for each endpoint tried; the last count is the
-// remainder of the total. JSON has only the total.
+// perAttempt returns a variable for a byte count. As in nginx, a template prints one count for each endpoint that was tried. The last
+// endpoint's count is the total minus the earlier counts. JSON has only the total.
 func perAttempt(name string, total func(*Record) uint64, part func(*Attempt) uint64) variable {
 	return variable{
 		name: name,

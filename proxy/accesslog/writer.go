@@ -62,9 +62,8 @@ func (w *writer) serveFlush() {
 	}
 }
 
-// waitForLines waits for lines. Soon after a write it waits a little longer, so that more lines can join: waking this goroutine
-// for each line costs up to a tenth of a short plain connection, in the Go scheduler and in futex calls. The first
-// line after a pause is written at once, and needs no timer.
+// waitForLines waits for a line, and then collects more until [writer.nextWrite]. Waking this goroutine for each line would cost up to a
+// tenth of the CPU time of a short connection without TLS. The first line after a pause is written at once.
 func (w *writer) waitForLines(ctx context.Context) {
 	l := w.log
 	select {
