@@ -50,8 +50,10 @@ type Entry[T any] struct {
 // Outcome returns the outcome. It must not be called concurrently with methods of the gate.
 func (e *Entry[T]) Outcome() Outcome { return e.outcome }
 
-// Gate admits arrivals, such as new connections, according to a [Limit]. Its queue serves their networks round-robin. The zero value has
-// no limit. The cost of a method does not depend on the length of the queue. A Gate must not be used concurrently.
+// Gate limits the rate of arrivals, such as new connections, and queues the excess. The queue groups arrivals by their source network
+// ([NetworkOf]) and serves the networks round-robin, so that one network cannot starve the others.
+//
+// The zero value has no limit. The cost of a method does not depend on the length of the queue. A Gate must not be used concurrently.
 type Gate[T any] struct {
 	limit  Limit
 	bucket bucket
