@@ -2,6 +2,9 @@ package budget
 
 import "time"
 
+// This file decides whether a listening socket may accept another connection. If the budget is full, connections normally wait in the
+// kernel's queue. There are exceptions for EMQX's hook calls (gRPC) and for health checks.
+
 // ConnectionMemory is the maximum memory that a connection needs until it is relayed, including both of its sockets. 34 KiB of that are
 // free again after the TLS handshake.
 const ConnectionMemory = 48 << 10
@@ -15,7 +18,7 @@ const (
 	NoHooks Clients = iota
 	// Calls are gRPC connections that are not known to be for hooks. They get a quarter of the reserve.
 	Calls
-	// SomeHooks may or may not speak gRPC. If nothing else is free, they get 3/4 of the reserve until their protocol is known.
+	// SomeHooks are a mix of hooks and other clients. If nothing else is free, they get 3/4 of the reserve until their protocol is known.
 	SomeHooks
 	// OnlyHooks are gRPC connections to a listener that serves hooks. They get the whole reserve.
 	OnlyHooks
@@ -24,12 +27,10 @@ const (
 )
 
 const (
-	// minShortage is how long the budget must have been full before connections get [OnlyToAnswer]. Answering health checks means refusing
-	// the clients in the same accept queue. So it must not start while memory is only briefly taken, by a burst of handshakes or by heap
-	// garbage that is not collected yet.
+	// A shortage begins when the budget has been full for minShortage. To reach the health checks in the kernel's queue, mqedge then accepts
+	// and refuses the clients ahead of them. The delay keeps a burst of handshakes, or uncollected garbage, from causing such refusals.
 	minShortage = 500 * time.Millisecond
-	// The limit on connections with [OnlyToAnswer] is the capacity in connections divided by answeringDivisor, within these bounds. Their
-	// files fit into the margin that edge/limits leaves out of its measurements.
+	// These limit the connections with [OnlyToAnswer]; see answeringLimit. Package edge/limits keeps enough spare files for them.
 	answeringDivisor           = 64
 	minAnswering, maxAnswering = 8, 64
 )
@@ -83,7 +84,7 @@ func (b *Budget) Forget(w Waiter) {
 	delete(b.waitingFor, w)
 }
 
-// Accepted charges a new connection. The charge ends with the first measurement that begins later, which includes the connection.
+// Accepted charges the estimated cost of a new connection. The next measurement of the process's real usage replaces the estimate.
 func (b *Budget) Accepted(c Clients) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

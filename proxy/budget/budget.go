@@ -12,7 +12,7 @@ import (
 // Unlimited is the amount of a resource that has no limit. Sums of a few of them do not overflow.
 const Unlimited = 1 << 56
 
-// Each [Use] may hold only a share of what is free. These are how many quarters of that share Take and TakeSpare may fill.
+// Each [Use] may hold only a share of what is free. Take may fill four quarters of that share, and TakeSpare three.
 const wholeShare, spareShare = 4, 3
 
 // ErrUsedUp is the error of work that was refused because it did not fit into the budget.
@@ -29,28 +29,28 @@ type Measurement struct {
 	Shared bool
 }
 
-// Budget is the memory and the open files that a process may still use: what the latest [Measurement] found free, minus what has been
-// charged since. Its methods may be called concurrently.
+// Budget keeps a process from running out of memory or open files. Callers charge their expected cost before they allocate. What is left
+// is what the latest [Measurement] found free, minus the charges since. Its methods may be called concurrently.
 type Budget struct {
 	wanted   chan struct{}
-	starting atomic.Int64 // see AddStarting
-	setAside atomic.Int64 // see SetAside
+	starting atomic.Int64 // connections that are being set up
+	setAside atomic.Int64 // bytes; see SetAside
 	refused  [Uses]atomic.Uint64
 
 	mu                 sync.Mutex
-	measured           Measurement  // its Free is reduced by the cost of the connections that were being set up
+	measured           Measurement  // the latest; Free excludes the cost of starting connections
 	held               [Uses]Amount // the current charges
 	total              Amount       // the sum of held
 	totalAtMeasurement Amount       // total when the measurement began
-	accepted           Amount       // charges that have no Release, such as new connections, since the measurement began
+	accepted           Amount       // charges since the measurement that are never released, as for new connections
 	written            int64        // bytes written to sockets since the measurement
 	fullSince          time.Time    // when a measurement first found that no connection fits; zero if one does
 	inShortage         bool         // no connection has fitted for minShortage
-	answering          int64        // open connections with [OnlyToAnswer]
+	answering          int64        // connections accepted only to be refused
 	expected           int64        // connections that the previous process has not handed over yet
 	hookUsers          int          // callers of ReserveForHooks
 	waitingFor         map[Waiter]Clients
-	queue              []*queued     // see Await
+	queue              []*queued     // requests waiting in Await
 	caches             map[Cache]int // how many charges each cache holds
 
 	configurationMemory, largestFileMemory int64 // see KeepForChanges
@@ -75,9 +75,9 @@ func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	m := measure()
 
 	b.mu.Lock()
-	m.Free = m.Free.minus(Amount{starting * ConnectionMemory, starting}) // each may still open its file to an endpoint
+	m.Free = m.Free.minus(Amount{starting * ConnectionMemory, starting}) // each may still dial an endpoint
 	b.measured, b.totalAtMeasurement = m, total
-	b.accepted = b.accepted.minus(accepted) // the measurement may have missed those that were accepted meanwhile
+	b.accepted = b.accepted.minus(accepted) // keep only the charges made during measure
 	b.written -= written
 	b.grantQueued()
 	b.noteShortage(time.Now())
@@ -129,11 +129,11 @@ func (b *Budget) Force(u Use, cost Amount) {
 	b.add(u, cost)
 }
 
-// Release ends a charge.
+// Release undoes Take or Force.
 func (b *Budget) Release(u Use, cost Amount) { b.Force(u, Amount{}.minus(cost)) }
 
-// SetAside withholds n more bytes of the free memory from all uses, or returns them if n is negative. It is for memory that is charged but
-// will be filled only later, such as an empty buffer, which a measurement would count as free.
+// SetAside withholds n more bytes of the free memory from all uses, or returns them if n is negative. It is for charged buffers that are
+// still empty, because a measurement would count them as free.
 func (b *Budget) SetAside(n int64) { b.setAside.Add(n) }
 
 // Scarce reports whether u has used up its share of memory.
@@ -185,15 +185,15 @@ func (b *Budget) measuredFree(u Use) Amount {
 func (b *Budget) fits(u Use, cost Amount, quarters int64) bool {
 	held := b.held[u].plus(cost)
 	if u == Hook && cost.Files == 0 && held.Memory <= b.measured.Limit.Memory/overdraftDivisor/2 {
-		return true // Hooks always get this minimum, even if allocations that could not be refused have used up the reserve.
+		return true // Hook calls always get this minimum, even if their reserve is used up.
 	}
 	share := u.share(b.free(u).minus(cost)).quarters(quarters)
 	if b.measured.Shared {
 		share.Memory /= 2
 	}
 	if u == Backlog {
-		// Add the kernel's socket buffers: as measured, plus at worst all that was written since. The share of backlogs is only a quarter
-		// of the free memory, to allow for heap garbage. The kernel's buffers leave no garbage, so they are divided by 4 to undo that.
+		// Unsent bytes also fill the kernel's socket buffers. Assume that all bytes written since the measurement are still there. They
+		// count only a quarter, because [Use.share] divides by 4 to allow for heap garbage, and they leave none.
 		held.Memory += (b.measured.Sockets + b.written) / 4
 	}
 	return (cost.Memory == 0 || held.Memory <= share.Memory) && (cost.Files == 0 || held.Files <= share.Files)

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// Cache holds charges for things that no work needs at the moment, such as idle connections to endpoints.
+// Cache holds things that are charged to the budget but can be discarded, such as idle connections to endpoints.
 type Cache interface {
 	// Drop empties the cache, and releases its charges.
 	Drop()
 }
 
-// AddCache records that c holds one more charge, so that [Budget.DropCaches] finds c.
+// AddCache registers c for [Budget.DropCaches]. Call it for each item that c holds.
 func (b *Budget) AddCache(c Cache) { b.countCache(c, 1) }
 
 // RemoveCache undoes one [Budget.AddCache].
@@ -25,7 +25,7 @@ func (b *Budget) countCache(c Cache, n int) {
 	}
 }
 
-// DropCaches empties all caches. Call it when work does not fit, and then try again.
+// DropCaches empties all caches. Call it when the budget refuses a charge, and then try again.
 func (b *Budget) DropCaches() {
 	b.mu.Lock()
 	caches := slices.Collect(maps.Keys(b.caches))
@@ -35,8 +35,8 @@ func (b *Budget) DropCaches() {
 	}
 }
 
-// CanSpare reports whether an optimisation may keep n more bytes. Half of the limit must stay free for clients, because such memory takes
-// seconds to release, and neither a reconnect storm nor an upgrade should have to wait for it.
+// CanSpare reports whether n more bytes may be kept just for speed. Such memory takes seconds to release, which would delay a reconnect
+// storm or an upgrade. So half of the limit must stay free for clients.
 func (b *Budget) CanSpare(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,16 +1,17 @@
 package budget
 
-// The headroom is the memory that new connections must leave free, so that a changed configuration, list or CRL can still be parsed.
+// Parsing a changed configuration, CRL or list of clients needs memory, even when connections have filled the budget. So new connections
+// must leave some memory free: the headroom.
 const (
 	// The headroom is at most 1/4 of the memory limit, so that a huge file does not lock clients out.
 	maxHeadroomDivisor = 4
-	// A small list may grow, so its part of the headroom is at least 1/32 of the limit or 32 MiB, whichever is less.
+	// A small file may grow, so its part of the headroom is at least 1/32 of the limit or 32 MiB, whichever is less.
 	minHeadroomDivisor = 32
 	minHeadroomCap     = 32 << 20
 )
 
-// KeepForChanges sizes the headroom. configuration is the bytes needed to parse the configuration. file is the bytes needed to parse the
-// largest file that it names, or 0. Without headroom, an edge that is full of idle clients could never read a list that blocks one of them.
+// KeepForChanges sizes the headroom. The arguments are the bytes needed to parse the configuration, and the largest file that it names
+// (0 if there is none).
 func (b *Budget) KeepForChanges(configuration, file int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -20,8 +21,8 @@ func (b *Budget) KeepForChanges(configuration, file int64) {
 	}
 }
 
-// TakeForChange charges the memory for parsing a file if it fits, and reports whether it does. Like [Budget.Accepted], the charge ends with
-// the first measurement that begins later. It may go as far beyond the free memory as a [Backlog] may, but not into the reserve for hooks.
+// TakeForChange charges n bytes for parsing a file, or returns false if they do not fit. It has the same limit as a [Backlog]. The charge
+// needs no release: it ends when the process's memory is next measured.
 func (b *Budget) TakeForChange(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

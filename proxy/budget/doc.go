@@ -4,14 +4,14 @@
 //
 // Four rules decide what fits:
 //
-//   - A charge counts in full until the next measurement, which replaces it. So the errors of estimates do not add up. Memory that will be
-//     needed only later is set aside instead, because no measurement can find it yet.
+//   - A charge is an estimate, and the next measurement replaces it, so errors do not add up. A measurement cannot see memory that will be
+//     filled only later. [Budget.SetAside] withholds such memory.
 //   - Each [Use] may hold only a share of what is still free. For example, a flood of HTTP requests is stopped while there is still
 //     capacity for MQTT connections.
-//   - If the edge carries EMQX's hooks, clients leave a reserve for the hooks, because an EMQX node that cannot reach its hooks accepts
+//   - If mqedge relays EMQX's hook calls, part of the budget is reserved for them. An EMQX node that cannot reach its hook servers accepts
 //     every password.
-//   - New connections leave enough memory to parse a changed configuration, list or CRL. Otherwise an operator could not block a client of
-//     a full edge.
+//   - New connections must leave enough memory to reload the configuration, a list or a CRL. Otherwise an operator could not block a client
+//     while mqedge is full.
 //
 // A Budget takes a lock for each charge. Event loops avoid that cost with a [Meter], which charges the Budget in large steps.
 package budget

@@ -1,7 +1,7 @@
 package budget
 
 const (
-	// meterStep is how many bytes a meter charges in advance. It keeps at most twice as many unused.
+	// meterStep is how many bytes a meter charges in advance. The unused advance is at most 2*meterStep.
 	meterStep = 32 << 10
 	// writtenStep is how many bytes [Meter.Pass] collects before it reports them to the budget.
 	writtenStep = 256 << 10
@@ -39,21 +39,21 @@ func (m *Meter) Add(n int) {
 	m.used += int64(n)
 	switch {
 	case m.used <= m.charged && m.charged-m.used <= 2*meterStep: // The advance is still within bounds.
-	case m.scarce: // Keep no advance, or Take would grant it although memory is short.
+	case m.scarce: // Memory is short, so keep no advance that Take could hand out.
 		m.update(m.used)
 	default:
 		m.update(m.used + meterStep)
 	}
 }
 
-// Pass reports that n bytes were written to sockets. The kernel may still be buffering them, which only the next measurement shows.
+// Pass reports that n bytes were written to sockets. They may still occupy kernel buffers, so the budget may have to measure memory again.
 func (m *Meter) Pass(n int) {
 	if m.written += int64(n); m.written >= writtenStep {
 		m.update(m.charged)
 	}
 }
 
-// Scarce reports whether the use had used up its share when the meter last asked the budget.
+// Scarce reports whether the budget had no memory left for the meter's [Use] when the meter last asked.
 func (m *Meter) Scarce() bool { return m.scarce }
 
 // CountRefusal calls [Budget.CountRefusal] for the meter's use.

@@ -11,11 +11,10 @@ type queued struct {
 	granted chan struct{} // closed when cost is charged
 }
 
-// Await waits until a measurement finds capacity for cost, and charges it to [Request]. It returns false if ctx ends first. Call it after
-// [Budget.Take] has refused the charge. Waiting is worthwhile, because charges are high estimates until they are measured, and because
-// requests soon end.
+// Await waits until the budget has room for an HTTP request, and then charges cost to [Request]. Call it after [Budget.Take] has refused.
+// Room often appears soon: other requests end, and the next measurement of the real usage replaces their high estimates.
 //
-// It fails at once if too many requests wait, because each of them keeps a connection that other clients could use.
+// It returns false if ctx ends first, or at once if too many requests are waiting. Each of them holds a connection open.
 func (b *Budget) Await(ctx context.Context, cost Amount) bool {
 	q := b.enqueue(cost)
 	if q == nil {
@@ -35,8 +34,8 @@ func (b *Budget) Await(ctx context.Context, cost Amount) bool {
 	return i < 0 // it was granted meanwhile
 }
 
-// enqueue appends a request to the queue, or returns nil if the waiting connections would exceed the share of requests. That limit ignores
-// the charges since the last measurement, because the queue exists to wait until the next measurement replaces them.
+// enqueue appends a request to the queue. It returns nil if the connections of the waiting requests would need more than [Request] may
+// use. That check uses only the last measurement, and ignores the estimates that were charged since.
 func (b *Budget) enqueue(cost Amount) *queued {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -14,7 +14,7 @@ const (
 	Call
 	// Notification is a hook call that was acknowledged early and waits for its delivery.
 	Notification
-	// Hook is a connection for gRPC, or a call without which EMQX cannot decide about a client. Only it may use the whole reserve.
+	// Hook is a gRPC connection, or a hook call that EMQX needs to decide about a client. Only Hook may use the whole reserve for hooks.
 	Hook
 
 	// Uses is the number of uses.
@@ -54,10 +54,10 @@ const (
 	reserveFilesDivisor  = 8
 	maxReserveFiles      = 512
 
-	// Requests, backlogs and hooks may use an overdraft of 1/32 of the limit beyond what was measured as free. Otherwise, once connections
-	// have filled the process, nothing would be left for their traffic, or for a hook upstream that a reload adds.
+	// Connections alone can use up everything that is free. Their traffic must still flow then, and so must hooks that a reload adds.
+	// Requests, backlogs and hooks may therefore exceed what is free by an overdraft of 1/32 of the limit.
 	overdraftDivisor  = 32
-	maxOverdraftFiles = 128 // half of the margin of files that edge/limits does not report as free
+	maxOverdraftFiles = 128 // half of the safety margin that package edge/limits keeps
 )
 
 // reserveOf returns the reserve for hooks within a limit.
@@ -86,9 +86,9 @@ func (u Use) mustLeave(limit, reserve Amount) Amount {
 // share returns the maximum that u may hold, as a multiple of what is still free. For example, a factor of 3 stops u when it holds 75 MB
 // and 25 MB are free.
 //
-// That factor is safe for files, and for the memory of requests, which is always either measured or covered by [Budget.SetAside]. Other
-// memory gets a factor of at most 1, because a measurement can miss it: it may be filled later, or be seen only after the next garbage
-// collection. Short-lived buffers get less, since they leave garbage.
+// Files and the memory of requests get a factor of 3, because they are always measured or covered by [Budget.SetAside]. Other memory gets
+// at most 1, because a measurement can miss it until it is filled, or until the next garbage collection. Short-lived buffers get less,
+// since they leave garbage.
 func (u Use) share(free Amount) Amount {
 	s := Amount{free.Memory, 3 * free.Files}
 	switch u {
