@@ -8,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// End describes how an accepted client has left a node: its connection has ended, or it has moved live to another node.
+// End describes how an accepted client has left a node: its connection has ended, or mqedge has moved it to another node.
 type End struct {
 	Labels
 	Time       time.Time
@@ -20,7 +20,7 @@ type End struct {
 	Disconnect mqtt.Disconnect
 	Moved      bool // The client has stayed connected, and is on another node now.
 	Receiving  bool // Data was flowing to the client; see [WasReceiving].
-	MQTT3      bool // The broker has spoken MQTT 3, in which it cannot send DISCONNECT. It is false if mqedge translated to MQTT 5.
+	MQTT3      bool // The connection to the broker used MQTT 3, so the broker could not send DISCONNECT.
 }
 
 // Labels are the strings of an [End]. Clients do not choose them, so there are few combinations, and the [History] interns them.

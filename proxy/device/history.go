@@ -60,7 +60,7 @@ func (h *History) Add(clientID string, e End) {
 	b.entries = append(b.entries, packed)
 }
 
-// find returns the ends of a client id, the latest first. Entries may have been evicted, but none that is later than since.
+// find returns the ends of a client id, the latest first. The list is complete after the time since; earlier ends may have been evicted.
 func (h *History) find(clientID string) (ends []End, since time.Time) {
 	key := xxhash.Sum64String(clientID)
 	b := &h.buckets[key%buckets]

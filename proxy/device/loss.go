@@ -49,8 +49,8 @@ func (e *End) Loss() Loss {
 }
 
 // RepeatedLoss reports whether a device keeps losing its connection in the same way, and returns a summary of those losses. losses has one
-// entry for each connection, the latest first. The similar losses must be the latest ones, at least minRepeats, and the majority. The
-// summary is idle only if all of them were.
+// entry for each connection, the latest first. It must begin with a run of at least minRepeats similar losses, and that run must be more
+// than half of the list. A flag is set in the summary if any loss of the run has it.
 func RepeatedLoss(losses []Loss) (repeated Loss, found bool) {
 	repeats := 0
 	for _, l := range losses {
@@ -71,8 +71,8 @@ func RepeatedLoss(losses []Loss) (repeated Loss, found bool) {
 // WasIdle reports whether the connection was lost while no data was flowing, and not because of a missed keepalive.
 func (l Loss) WasIdle() bool { return !l.MissedKeepAlive && !l.Receiving }
 
-// Explain lists the possible causes for a result of [RepeatedLoss]. A NAT is always among them, because it drops a connection silently.
-// The loss shows only later, when a ping does not arrive or a message is answered with a reset.
+// Explain lists the possible causes for a result of [RepeatedLoss]. A NAT is always among them. It drops a connection silently, and the
+// loss shows only later, as a missing ping or as a reset after a message.
 func (l Loss) Explain() string {
 	const remedyForNAT = "To rule that out, lower the listener's tcp.keepalive or the device's keepalive."
 	switch {
