@@ -15,7 +15,7 @@ import (
 )
 
 // Conn is a connection to an endpoint, with the source port that it holds. Its owner ends it with Close, Reset, Fail or Commit. Further
-// calls of these do no harm, but they must not be concurrent, and must be made on the same copy.
+// calls of these do no harm, unless they are concurrent or are made on another copy of the Conn.
 type Conn struct {
 	net.Conn // tcp, or TLS over it
 	tcp      *relay.Conn

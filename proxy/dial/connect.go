@@ -20,8 +20,8 @@ const attemptDelay = 250 * time.Millisecond
 // dialFunc opens one socket, in an event loop or in a goroutine.
 type dialFunc func(netip.AddrPort, relay.DialOptions) (*relay.Conn, error)
 
-// connectFor makes the TCP connection from the coroutine that sets up a client. It stays in the client's event loop if there is just one
-// address and no need to wait for the resolver.
+// connectFor makes the TCP connection to addr on behalf of a client. The caller runs in the client's event loop, which must not block. If
+// addr has a single, known IP address, the loop itself connects. A DNS lookup or a race between addresses runs in a goroutine instead.
 func (d *Dialer) connectFor(client *relay.Conn, addr string, deadline time.Time) (Conn, error) {
 	if to, ok := d.Names.soleAddress(addr); ok {
 		c, err := d.connectAddress(client.Dial, to, deadline)
@@ -163,7 +163,7 @@ func usefulness(err error) int {
 	return 3
 }
 
-// connectAddress connects to one address. It tries one source address after the other while they have no port left.
+// connectAddress connects to one IP address. If a local source address has no free port, it tries the next source address.
 func (d *Dialer) connectAddress(dial dialFunc, to netip.AddrPort, deadline time.Time) (Conn, error) {
 	o := relay.DialOptions{Deadline: deadline, TCP: d.TCP, Watch: d.watch}
 	for {

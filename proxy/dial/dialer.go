@@ -14,14 +14,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// With a Timeout of up to shortTimeout, [Dialer.Watched] has no effect, because ending an attempt early would gain little.
+// shortTimeout is the longest Timeout with which [Dialer.Watched] has no effect. Ending such a short attempt early would gain little.
 const shortTimeout = 500 * time.Millisecond
 
 // Dialer says how the endpoints of an upstream are reached. It may be copied and used concurrently. The zero value
 // makes plain TCP connections. Addresses are host:port.
 type Dialer struct {
-	Names   *Names     // nil = the system's resolver is asked each time
-	Sources *ports.Set // nil = the kernel chooses
+	Names   *Names     // caches DNS lookups; nil = the system's resolver is asked each time
+	Sources *ports.Set // the source addresses to bind to; nil = the kernel chooses
 	TCP     relay.TCP
 	Proxy   byte                          // version of the PROXY header: 1, 2, or 0 for none
 	TLS     func(host string) *tls.Config // nil = plain TCP
@@ -61,8 +61,8 @@ func (d *Dialer) AppendHeader(dst []byte, h Header) []byte {
 	return h.AppendProxyHeader(dst, d.Proxy)
 }
 
-// Open connects to addr for a client of r. Call it only from that client's coroutine, the function given to [relay.Relay.Go]. It starts no
-// goroutine for an IP address, or for a name with one recently resolved address.
+// Open connects to addr on behalf of client. Call it only during that client's setup, from the function given to [relay.Relay.Go]. It needs
+// no extra goroutine if addr has an IP address, or a name that has recently resolved to a single address.
 //
 // header is the PROXY header, if any. Without TLS it is returned as unsent, so that the caller can send it in one write with the client's
 // first bytes. The connection keeps the deadline of Timeout for that write.
@@ -112,7 +112,7 @@ func (d *Dialer) ForHTTP2() Dialer {
 }
 
 // AuthorityOf returns the :authority of gRPC calls to an endpoint. Unless Authority is set, that is the endpoint's address.
-// With TLS its host is the server name, because an ingress may refuse a call that names another host than the handshake did.
+// With TLS, the server name (SNI) replaces the host, because an ingress may refuse a call if the two differ.
 func (d *Dialer) AuthorityOf(addr string) string {
 	if d.Authority != "" {
 		return d.Authority

@@ -24,7 +24,8 @@ const (
 // HandshakeError is the failure of a TLS handshake with an endpoint.
 type HandshakeError struct {
 	Err error
-	// afterHeader means that the endpoint closed the connection after a PROXY header. It may be refusing only the client in that header.
+	// afterHeader means that the endpoint closed the connection after a PROXY header. The endpoint may be healthy, and refuse only the
+	// client that the header names.
 	afterHeader bool
 }
 
@@ -34,7 +35,7 @@ func (e *HandshakeError) Unwrap() error { return e.Err }
 // IsLocal reports whether an error is not the endpoint's fault: this host lacks a resource, the resolver does not answer, or the attempt
 // was canceled. Every endpoint would fail in the same way, so ejecting some would only move their load to the rest.
 //
-// It is false if this host or its source addresses lack the endpoint's IP version, because other endpoints can serve those clients.
+// It is false if this host has no source address of the endpoint's IP version, because endpoints of the other IP version may still work.
 func IsLocal(err error) bool {
 	if lookup, failed := errors.AsType[*net.DNSError](err); failed {
 		return !lookup.IsNotFound
@@ -59,8 +60,8 @@ func Outcome(err error) balancer.Outcome {
 	return balancer.ConnectFailed
 }
 
-// IsLimit reports whether an error is due to a limit of this host, so that operators have to look for its cause there. That includes the
-// errors of [IsLocal] except DNS errors, and the lack of a local address from which to reach the endpoint.
+// IsLimit reports whether operators should look for an error's cause on this host. It differs from [IsLocal] in two ways: it is false for
+// DNS errors, and true if the host has no address from which to reach the endpoint.
 func IsLimit(err error) bool {
 	_, lookup := errors.AsType[*net.DNSError](err)
 	return !lookup && IsLocal(err) || isAny(err, errNoAddress, ports.ErrFamily)
