@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Calls has the configured changes to an upstream's gRPC calls that do not depend on a client: constant header fields, such as a token, and
-// a path prefix. mqedge can therefore also apply them to its own calls, such as health checks. The zero value changes nothing.
+// Calls holds the constant header fields, such as a token, and the path prefix that are configured for the gRPC requests to an upstream.
+// They do not depend on a client, so mqedge can also add them to its own requests, such as health checks. The zero value changes nothing.
 type Calls struct {
-	Own     Edits  // For the calls that mqedge makes itself.
-	Common  Edits  // The edits in Own that all listeners and routes to the upstream share. They apply to every call.
+	Own     Edits  // The header fields for mqedge's own requests, from all listeners and routes to the upstream.
+	Common  Edits  // The fields in Own that every such listener and route sets. They are added to every request.
 	AddPath string // The path prefix, percent-encoded and without a trailing slash.
 }
 

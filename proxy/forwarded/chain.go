@@ -26,8 +26,8 @@ func (c Chain) Client() netip.AddrPort {
 	return c[0]
 }
 
-// Chain finds the client: the rightmost address that is not trusted, or the leftmost if all are trusted. Addresses before it are dropped,
-// because the client may have made them up. Call Chain only if the request comes from a trusted proxy.
+// Chain finds the client in the X-Forwarded-For and Forwarded headers. Call it only if the request comes from a trusted proxy. The client
+// is the rightmost untrusted address, or the leftmost if all are trusted. Earlier addresses are dropped, because they may be forged.
 //
 // A proxy may give its client as "unknown", or hide the address. The next address, which is that proxy's own, then counts as the client.
 // If no address follows, the chain is empty.
