@@ -49,7 +49,6 @@ type Group struct {
 	Nodes []string `json:"nodes,omitempty"`
 }
 
-// groupSize is the size of a group during a count.
 type groupSize struct {
 	count    int
 	attempts uint64
@@ -125,9 +124,9 @@ func countEndpoints(clients iter.Seq[*Client], limit int) Counts {
 	return counts
 }
 
-// count finds the largest groups in bounded memory, with the algorithm of Misra and Gries. If a new key finds the table full, a round
-// decrements every count, and deletes the groups that reach 0. So a group with more clients than there were rounds is in the table at the
-// end. If there were any rounds, a second pass counts the remaining groups exactly.
+// count finds the largest groups in bounded memory, with the algorithm of Misra and Gries. When a new key does not fit into the table,
+// every count is decremented, and the groups that reach 0 are deleted. This is called a round. After n rounds, every group with more than n
+// clients is still in the table, but its count may be too low. A second pass then counts those groups exactly.
 func count[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, text func(K) string, limit int) Counts {
 	table := make(map[K]groupSize)
 	total, rounds := 0, 0
