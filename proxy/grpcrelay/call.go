@@ -23,7 +23,7 @@ type Call struct {
 	header    *Header
 	startedAt int64
 	charged   int  // Bytes charged to the memory budget, until the call is recycled.
-	essential bool // The charge is in the budget's reserve for hooks.
+	essential bool // Those bytes come from the budget's reserve for EMQX's hooks.
 
 	// Copied from the call's Admission.
 	destination any
@@ -38,12 +38,12 @@ type Call struct {
 	recvWindow     int64
 	consumed       int64 // Window that is not yet returned with WINDOW_UPDATE.
 	requestEnded   bool
-	buffered       bool
+	buffered       bool   // The whole request and response are held in memory; see Options.Buffered.
 	replayable     bool   // body has the request from its beginning
 	dispatched     bool   // Handler.Call has been called, or is not needed.
-	refusal        status // Its text is "" unless the call is over a limit.
+	refusal        status // Why the call is refused; see Refused.
 
-	forwards [2]*forward // The attempts in flight. Only a buffered call can have two.
+	forwards [2]*forward // The attempts in flight at providers. Only a buffered call can have two.
 
 	// The response.
 	response       []byte // response[responseSent:] waits to be sent.
@@ -90,7 +90,7 @@ func (c *Call) Header() *Header { return c.header }
 
 func (c *Call) Client() *Client { return c.client }
 
-// Buffered reports whether Options.Buffered has selected the call, so that Message returns its request.
+// Buffered reports whether the call's whole request is held in memory, where Message can read it. Options.Buffered selects such calls.
 func (c *Call) Buffered() bool { return c.buffered }
 
 // Message returns the message of a buffered call, without its prefix. It is valid until the call ends.
@@ -145,7 +145,7 @@ func (c *Call) SetTimer(d time.Duration) {
 	c.schedule()
 }
 
-// Hold, called from Handler.Forwarded, keeps the outcome from being sent to the client. The handler then responds or forwards later.
+// Hold keeps the outcome of an attempt from being sent to the client. Call it from Handler.Forwarded, to respond or forward again later.
 func (c *Call) Hold() { c.handlerDecided = true }
 
 // Reply responds with status OK and one uncompressed message, which may be empty. It does nothing if the call is already Answered.
@@ -274,7 +274,7 @@ func (c *Call) pump(oneFrame bool) {
 	}
 }
 
-// startStallTimer applies Options.StallTimeout to a call without a deadline whose complete response waits for the client.
+// startStallTimer limits how long a complete response waits for a client that does not read. A call that has a deadline keeps it.
 func (c *Call) startStallTimer() {
 	if c.answered && c.deadline == 0 {
 		c.stallTimed = true

@@ -158,7 +158,8 @@ func (cl *Client) handleHeaders(f frame) error {
 	return nil
 }
 
-// startCall makes the call for a new stream. The handler gets a streamed call at once, and a buffered call when its request is complete.
+// startCall creates the call for a new stream, and passes it to the handler. If Options.Buffered selects the call, the handler gets it only
+// when its whole request has arrived.
 func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	g := cl.group
 	c := reuse(&g.spareCalls)
@@ -199,7 +200,7 @@ func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	case !fits:
 		c.refusal = c.refuseForBudget()
 	}
-	// The handler may respond to a refused buffered call, so bufferRequest passes that call on with its first DATA frame.
+	// The handler may want to choose the response to a refused buffered call. Such a call therefore continues until its first DATA frame.
 	if c.refusal.text != "" && (!c.buffered || endStream) {
 		c.respondWithStatus(c.refusal, nil)
 		return

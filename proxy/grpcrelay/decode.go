@@ -94,8 +94,7 @@ func (d *decoder) decode(block []byte) (*Header, error) {
 	return h, nil
 }
 
-// add is called by hpack for each field. Fields over the limit are decoded, because they may change the table, and
-// dropped.
+// add is called by hpack for each field. It drops the fields beyond d.limit. Decoding continues, because they may change the table.
 func (d *decoder) add(f hpack.HeaderField) {
 	d.size += int(f.Size())
 	if d.size > d.limit {
@@ -124,8 +123,8 @@ func (d *decoder) table() (entries []hpack.HeaderField) {
 	}
 }
 
-// restore fills the dynamic table of a new decoder with the result of table. If the peer has reduced its table's size, old entries stay
-// longer here, which does not change the indexes of newer entries.
+// restore fills the dynamic table of a new decoder with the result of table, after an upgrade. The table has the default size, even if the
+// peer has reduced its own. That is harmless, because extra old entries do not change the indexes of newer entries.
 func (d *decoder) restore(entries []hpack.HeaderField) error {
 	var block []byte
 	for _, f := range slices.Backward(entries) {

@@ -31,7 +31,7 @@ type blockKey struct {
 	form            blockForm
 }
 
-// cacheKey omits path and authority, which rarely vary for one header. Only the block with the latest values is cached.
+// cacheKey is a blockKey without path and authority. These rarely vary for one header, so only the block with the latest values is cached.
 type cacheKey struct {
 	header *Header
 	form   blockForm
@@ -95,7 +95,8 @@ func (e *encoder) appendBlock(b []byte, key blockKey) []byte {
 		}
 	}
 	for i := range h.fields {
-		// Skip the content-type of a provider's trailers-only response (pseudoBits != 0) if it is sent as trailers after a header.
+		// A server's trailers-only response has pseudo-header fields and a content-type. If it is sent on as plain trailers, the client
+		// has already received a content-type, so skip this one.
 		if f := &h.fields[i]; key.form != formTrailers || h.pseudoBits == 0 || f.Name != "content-type" {
 			b = e.appendField(b, f.Name, f.Value, f.Sensitive)
 		}
@@ -141,9 +142,9 @@ func (*encoder) appendTimeoutField(b []byte, d time.Duration) []byte {
 	return b
 }
 
-// appendSizeUpdate announces a change of the table size, which must come first in a block. If the size was smaller in between, both
-// sizes must be announced: RFC 7541, section 4.2. The smaller one is announced as 0, because some decoders accept a
-// second change only with an empty table.
+// appendSizeUpdate announces a change of the table size, which must come first in a block. If the size has shrunk and grown again
+// since the last block, both changes must be announced (RFC 7541, section 4.2). The first is announced as size 0, because some decoders
+// accept a second change only with an empty table.
 func (e *encoder) appendSizeUpdate(b []byte) []byte {
 	if !e.resize {
 		return b
@@ -231,7 +232,6 @@ func (*encoder) appendName(b []byte, flags byte, prefixBits int, name string) []
 	return appendText(append(b, flags), name)
 }
 
-// isLikelyToRepeat reports whether a field is likely to be sent again.
 func isLikelyToRepeat(name, value string) bool {
 	switch name {
 	case ":path", ":authority", "te", "content-type", "user-agent", "grpc-encoding",

@@ -13,7 +13,8 @@ type ForwardOptions struct {
 	Data any    // returned in Outcome
 }
 
-// forward is one attempt to have a [Call] answered: an HTTP/2 stream to a provider (a gRPC server). response.go reads its response.
+// forward is one attempt to get the response to a gRPC [Call]. It is an HTTP/2 stream to a provider (a gRPC server).
+// response.go reads the response.
 type forward struct {
 	call         *Call
 	provider     *Provider
@@ -26,7 +27,7 @@ type forward struct {
 	sent         int64 // How many bytes of the request were sent.
 	sendWindow   int64
 	requestEnded bool // END_STREAM was sent
-	waiting      bool // in conn.waiting
+	waiting      bool // queued in conn.waiting until the connection can send more
 
 	header        *Header // The response header; nil until it arrives.
 	response      []byte  // Collected only for a buffered call.
@@ -36,8 +37,9 @@ type forward struct {
 	ended         bool
 }
 
-// Forward sends the call to a provider. A buffered call may be forwarded to a second provider while the first has not responded; the first
-// valid response wins. A streamed call can be retried only while its whole request is still in memory (Options.RetryBuffer).
+// Forward sends the call to a provider. A call is either buffered, which means that its request and response are held in memory, or
+// streamed. A buffered call may be forwarded to a second provider while the first has not responded; the first valid response wins. A
+// streamed call can be retried only while its whole request is still in memory (Options.RetryBuffer).
 func (c *Call) Forward(p *Provider, o ForwardOptions) error {
 	slot := 0
 	switch {
@@ -191,7 +193,7 @@ func (f *forward) finish(o Outcome, providerTrailers *Header) {
 	if c.client != nil {
 		c.group.o.Handler.Forwarded(c, o)
 	} else {
-		p.ownCalls--
+		p.ownCalls-- // An [OwnCall] has no client.
 		c.unprocessed = o.Unprocessed
 	}
 	switch {

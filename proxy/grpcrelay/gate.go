@@ -11,7 +11,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
-// Gate makes the access decision for each call of one client connection, before the [Handler] gets the call.
+// Gate makes the access decision for each gRPC call of one client connection, before the [Handler] gets the call.
 type Gate interface {
 	// Admit is called for each call, in the event loop that drives the [Group]. It must not call the group.
 	Admit(h *Header) Admission
@@ -25,14 +25,14 @@ type Admission struct {
 	// Code, unless it is OK, refuses the call with that status and Text.
 	Code codes.Code
 	Text string
-	// ForwardedFor is the x-forwarded-for that the provider (the gRPC server) gets, if a trusted load balancer has sent the call. If it is
+	// ForwardedFor is the x-forwarded-for value for the gRPC server. It is set if the call came through a trusted load balancer. If it is
 	// "", all of the request's proxy fields (x-forwarded-*, x-real-*, forwarded) are removed.
 	ForwardedFor string
 	// Edits change the metadata, after ForwardedFor was applied. Path, unless it is "", replaces the path.
 	Edits forwarded.Edits
 	Path  string
 	// Destination is set if the call is routed to another upstream than its connection's. The handler reads it with [Call.Destination].
-	// Such a call is not buffered.
+	// The request of such a call is always streamed, never buffered.
 	Destination any
 	// Source is the address of the client, for the handler; see [Call.Source].
 	Source netip.Addr

@@ -15,11 +15,12 @@ type Group struct {
 	dirty     []*conn // Connections with output for the next Flush.
 	interned  internedHeaders
 	clients   map[*Client]struct{}
-	draining  map[*Client]struct{} // Clients that wait for a pause between calls, to be closed.
+	draining  map[*Client]struct{} // Clients to close at their next pause between calls.
 	handovers map[*Client]struct{} // Clients that prepare their handover to the next process.
-	aged      agedClients
+	aged      agedClients          // Clients that will soon run out of stream IDs.
 	providers map[*Provider]struct{}
 
+	// Free lists. A forward is one attempt to have a provider answer a call.
 	spareBuffers  [][]byte
 	spareCalls    []*Call
 	spareForwards []*forward
@@ -80,8 +81,8 @@ func (g *Group) Flush() {
 	g.turnTime = 0
 }
 
-// Tick handles deadlines, drains and pings. While the group is Busy, call it more often than Options.Margin, or the status of
-// buffered calls may arrive too late. Otherwise once a second is enough.
+// Tick handles deadlines, drains and pings. While the group is Busy, call it at intervals below Options.Margin, so that a call that times
+// out gets its status before the client's own deadline. Otherwise once a second is enough.
 func (g *Group) Tick(now time.Time) {
 	g.turnTime = max(g.turnTime, int64(now.Sub(g.start)))
 	g.wheel.advance(g.now())

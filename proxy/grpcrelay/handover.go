@@ -49,14 +49,14 @@ type HandoverState uint8
 const (
 	HandoverWaiting   HandoverState = iota // calls are open
 	HandoverReady                          // [Client.Save] may be called
-	HandoverStreaming                      // a call is open that may never end
+	HandoverStreaming                      // an open call is a stream, and might run forever
 	HandoverClosing                        // the connection is closed, or is being drained
 )
 
 const (
 	// maxHold bounds how long new calls wait for an open call with a deadline.
 	maxHold = 2500 * time.Millisecond
-	// streamAfter is the age at which a call counts as a stream that may never end, unless its timeout is at most maxAwaitedTimeout.
+	// streamAfter is the age at which a call counts as an endless stream, if it has no timeout or one above maxAwaitedTimeout.
 	streamAfter = time.Second
 	// maxAwaitedTimeout is the longest timeout of a call whose end is worth waiting for.
 	maxAwaitedTimeout = time.Minute
@@ -112,14 +112,14 @@ func (cl *Client) HandoverState() HandoverState {
 	return HandoverWaiting
 }
 
-// handoverStep holds back new calls as long as no open call is slow.
+// handoverStep starts holding back new calls, or stops doing so if an open call is slow.
 func (cl *Client) handoverStep() {
 	slow := false
 	cl.hasEndlessCall = false
 	for _, c := range cl.streams {
 		age := time.Duration(cl.group.now() - c.startedAt)
 		if timeout := time.Duration(c.deadline - c.startedAt); c.deadline != 0 && timeout <= maxAwaitedTimeout {
-			// A held call waits for this call, and may then take as long itself. Both must fit into one timeout, so each gets 45 %.
+			// A held call first waits for c, and may then take as long as c. Both must fit into its timeout, so c may use only 45 %.
 			slow = slow || age > min(timeout*9/20, maxHold)
 		} else if age > streamAfter {
 			slow, cl.hasEndlessCall = true, true

@@ -12,8 +12,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
-// Header is a decoded HTTP/2 header block: of a request, a response or trailers. Its fields never change. All connections of a group share
-// one Header for equal blocks that repeat.
+// Header is a decoded HTTP/2 header block of a request, a response or trailers. Its header fields never change, so all connections of a
+// [Group] can share one Header for a block that is received repeatedly.
 type Header struct {
 	method, path, authority string
 	fields                  []hpack.HeaderField // without pseudo-header and hop-by-hop fields

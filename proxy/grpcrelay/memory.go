@@ -7,9 +7,10 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Calls are charged to the process's memory [budget.Budget]. A call that does not fit gets RESOURCE_EXHAUSTED, because backpressure would
-// also hold up the calls that do fit. Each use of memory, such as calls or unsent output, has a share of the budget. Memory is "scarce" for
-// a use that has exhausted its share.
+// This file limits the memory of gRPC calls by charging it to the process's [budget.Budget]. A call that does not fit fails with
+// RESOURCE_EXHAUSTED. Making it wait would also hold up the calls that do fit.
+//
+// Each use of memory, such as calls or unsent output, has a share of the budget. Memory is "scarce" for a use that has exhausted its share.
 
 const (
 	// callOverhead is the memory of a call without its buffers and its header: the call, a forward, and the handler's state.
@@ -22,7 +23,7 @@ const (
 	// While memory for unsent output (budget.Backlog) is scarce, these replace Options.SendBuffer and, for clients, Options.MaxBacklog.
 	scarceSendBuffer = maxFrame
 	scarceMaxBacklog = 1 << 20
-	// scarceLateStreams is how many ended calls of a client may be in awaitLateData while memory for calls is scarce. EMQX has a few.
+	// While memory for calls is scarce, awaitLateData keeps at most scarceLateStreams streams open for one client. EMQX needs only a few.
 	scarceLateStreams = 1024
 )
 
@@ -140,8 +141,8 @@ func (c *Call) shrink() {
 	c.updateCharge()
 }
 
-// awaitLateData keeps the stream of an ended call open while the client still sends its request, because RST_STREAM would make EMQX lose
-// calls. That data is dropped, so the call's buffers and header are freed.
+// awaitLateData handles a call that was answered while the client is still sending its request. RST_STREAM would make EMQX lose other
+// calls, so the stream stays open. The rest of the request will be dropped, so the call's buffers and header are freed now.
 func (c *Call) awaitLateData() {
 	cl := c.client
 	c.body, c.header = c.body[:0], responseHeader // the client's header may be large

@@ -14,10 +14,10 @@ type Options struct {
 
 	// Budget is charged for the memory of calls. A call that does not fit is treated as if it exceeded MaxRequestBytes. Nil: no limit.
 	Budget *budget.Budget
-	// Essential tells which methods may use the budget's reserve for EMQX's hooks when other memory is used up. Nil: none.
+	// Essential tells which methods may use the memory that Budget reserves for EMQX's hooks, once other memory is used up. Nil: none.
 	Essential func(path string) bool
-	// NeedsHeader tells which methods get a response header even if they fail. It gets the path before any rewrite. Other methods fail
-	// with a trailers-only response, which gRPC clients need in order to retry. Nil: none.
+	// NeedsHeader tells which methods get a response header even if they fail. By default a failure is a trailers-only response, because
+	// gRPC clients retry only those. path is the client's, before any rewrite. Nil: none.
 	NeedsHeader func(path string) bool
 
 	// Buffered tells for which methods the group buffers requests and responses. The handler gets such a call when its
@@ -105,7 +105,7 @@ type Handler interface {
 	Forwarded(c *Call, o Outcome)
 	// TimerExpired is called at the time given to Call.SetTimer.
 	TimerExpired(c *Call)
-	// DeadlineExceeded is called when a call reaches its deadline without a response. Its forwards have ended. The
+	// DeadlineExceeded is called when a call reaches its deadline without a response. Its attempts have ended. The
 	// handler may call Reply or Fail. Otherwise the client gets DEADLINE_EXCEEDED.
 	DeadlineExceeded(c *Call)
 	// Ended is called once at the end of every call that was passed to Call. c must not be used afterwards.

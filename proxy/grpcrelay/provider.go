@@ -45,8 +45,8 @@ var ErrGoAway = errors.New("grpcrelay: the connection was closed with GOAWAY")
 // ErrUnresponsive describes a connection that is [Provider.Unresponsive].
 var ErrUnresponsive = errors.New("the endpoint did not acknowledge a PING")
 
-// maxPingWait is how long open calls wait for a provider that does not acknowledge a PING. It is long, because a single-threaded server
-// cannot do so while it computes. Together with the default PingAfter, it equals the 60 s of nginx's grpc_read_timeout.
+// maxPingWait is how long a PING may stay unacknowledged before the connection and its calls fail. It is long, because a single-threaded
+// server cannot answer while it computes. Together with the default PingAfter, it equals the 60 s of nginx's grpc_read_timeout.
 const maxPingWait = 50 * time.Second
 
 // Provider adds a dialled connection to the group.
@@ -332,7 +332,7 @@ func (p *Provider) closeStreams() {
 }
 
 // sweep runs about once a second. It pings a provider that is silent although it has calls. After two PINGs without a response to any call,
-// it pings only rarely, because grpc-go's server would close the connection.
+// it pings only rarely, because a grpc-go server closes a connection that sends too many PINGs.
 func (p *Provider) sweep() {
 	now, pingAfter := p.group.now(), int64(p.group.o.PingAfter)
 	if p.closed {

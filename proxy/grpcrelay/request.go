@@ -6,11 +6,14 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// This file reads a client's request. A buffered call collects the whole body for the [Handler]. A streamed call passes the body on to the
-// provider (the gRPC server), and returns the client's flow-control windows only as the bytes are sent.
+// This file reads the request body of a gRPC call. A buffered call collects the whole body for the [Handler]. A streamed call passes the
+// body on to the provider (the gRPC server) as it arrives.
+//
+// To "return" an HTTP/2 flow-control window is to let the client send more. The stream and the connection each have a window. A streamed
+// call returns them only for bytes that it has passed on, so a slow provider slows the client down.
 
 func (c *Call) handleData(b []byte, endStream bool) error {
-	if c.missingBytes >= 0 {
+	if hasContentLength := c.missingBytes >= 0; hasContentLength {
 		if c.missingBytes -= int64(len(b)); c.missingBytes < 0 || endStream && c.missingBytes > 0 {
 			c.client.returnWindow(len(b))
 			return streamError{c.id, codeProtocol, "the length of the body differs from content-length"}
@@ -45,17 +48,17 @@ func (c *Call) endRequest() {
 	}
 }
 
-// truncatedSize limits how much of a refused request is kept for the handler. It is chosen to hold the longest MQTT topic. But the handler
-// may get much less, because it is called at the frame that is refused, and later frames are dropped.
+// truncatedSize limits how much of a refused request is kept for the handler. It is enough for the longest MQTT topic. The handler may get
+// much less, because it is called as soon as a frame exceeds a limit, and later frames are dropped.
 const truncatedSize = 80 << 10
 
 // bufferRequest collects a request, and calls the handler when it is complete or refused. The client's windows are returned at once, so
-// that incomplete requests do not block each other. Options.MaxRequestBytes bounds them instead.
+// that incomplete requests do not block each other. Options.MaxRequestBytes limits the memory of such requests instead.
 func (c *Call) bufferRequest(b []byte, endStream bool) {
 	cl := c.client
 	c.requestEnded = endStream
 	switch {
-	case c.refusal.text != "":
+	case c.refusal.text != "": // The call is already refused.
 	case len(c.body)+len(b) > c.group.o.MaxRequest:
 		c.refusal = status{codes.ResourceExhausted, "the message is too large"}
 	case cl.requestBytes+len(b) > c.group.o.MaxRequestBytes:
@@ -95,7 +98,7 @@ func (c *Call) bufferRequest(b []byte, endStream bool) {
 // passRequest sends a part of a request to the provider as far as its windows allow, and queues the rest.
 func (c *Call) passRequest(b []byte) {
 	f, o := c.forwards[0], &c.group.o
-	// Fast path: send b without a copy in body, if no retry needs it, nothing is queued before it, and the windows allow all of it.
+	// Fast path: skip copying b to c.body if no retry will need it, nothing is queued before it, and the windows allow all of it.
 	if n := len(b); f != nil && n > 0 && !c.replayable && len(c.body) == 0 && !f.waiting &&
 		int64(n) <= f.sendWindow && n <= f.provider.sendCapacity() {
 		var flags uint8

@@ -2,20 +2,23 @@ package grpcrelay
 
 import "time"
 
+// An HTTP/2 client that has used up its stream IDs must open a new connection (RFC 9113, 5.1.1). EMQX starts again at stream 1 instead,
+// which is a protocol error. So mqedge closes such a connection before the IDs run out.
+
 const (
-	// retireAfterID is 7/8 of all stream IDs. At 1,000 calls a second, the rest leaves a day and a half to find an idle moment.
+	// retireAfterID is the stream ID from which a connection is retired. At 1,000 calls a second, the remaining eighth of the IDs leaves a
+	// day and a half to find an idle moment.
 	retireAfterID = (maxStreamID + 1) / 8 * 7
-	// retireInterval exceeds the 5 s for which EMQX up to 5.8.8 does not replace a closed connection.
+	// retireInterval is the minimum time between two retirements. EMQX up to 5.8.8 takes 5 s to replace a closed connection.
 	retireInterval = int64(6 * time.Second)
-	// maxRetirePauseWait limits the wait for an idle time of minPause. After that, any moment without an open call will do.
+	// A connection is preferably retired after it has been idle for minPause. After maxRetirePauseWait, any idle moment will do.
 	maxRetirePauseWait = int64(5 * time.Second)
 )
 
-// agedClients has the connections that will soon run out of stream IDs, and retires (closes) them one at a time. A client without IDs must
-// open a new connection (RFC 9113, 5.1.1), but EMQX continues with stream 1, which is a protocol error.
+// agedClients has the connections that will soon run out of stream IDs, and retires (closes) them one at a time.
 //
-// It does not use [Client.Drain], because a connection that is never idle would hold up the others, and could not be handed over to the
-// next process in an upgrade.
+// Unlike [Client.Drain], it leaves a connection untouched until it is idle. Draining a connection that is never idle would hold up the
+// other retirements, and would keep an upgrade from handing that connection to the next process.
 type agedClients struct {
 	since      map[*Client]int64 // When each connection was added.
 	nextRetire int64             // No connection is retired before this time.

@@ -83,6 +83,7 @@ func (cl *Client) closeReasonOf(id uint32) closeReason {
 	return reason
 }
 
+// closeStreams cancels the calls of a connection that has ended, and removes the connection from its group.
 func (cl *Client) closeStreams() {
 	if ce, ok := cl.err.(connError); ok && ce.code != codeNoError {
 		cl.group.stats.Faults++
