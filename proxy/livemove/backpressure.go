@@ -2,8 +2,9 @@ package livemove
 
 import "time"
 
-// backpressure tracks a client that reads slowly during a live move. While the client's send backlog is full, the [driver] stops reading
-// from the nodes. Their responses are then late, and that time must not count towards their timeouts.
+// backpressure tracks a client that reads slowly while it is moved from one broker node to another. The client's backlog is the data that
+// waits to be sent to it. While the backlog is full, the [driver] stops reading from the nodes. Their responses are then late through no
+// fault of theirs, so their timeouts must be extended.
 type backpressure struct {
 	paused     bool      // The nodes have been paused since the last call of delayedNodes.
 	lastActive time.Time // When the client's backlog last had capacity, or the client last sent anything.
@@ -27,8 +28,8 @@ func (p *backpressure) observe(client *leg) {
 	}
 }
 
-// delayedNodes reports whether the client has made the driver pause the nodes since the previous call, so that their timeouts are to be
-// extended. It returns false once the client has been inactive for its idle timeout. An idle timeout of 0 means none.
+// delayedNodes reports whether the nodes were paused since the previous call. It returns false once the client has been inactive for its
+// idle timeout. An idle timeout of 0 means none.
 func (p *backpressure) delayedNodes(idle time.Duration) bool {
 	if !p.paused {
 		return false
@@ -38,8 +39,8 @@ func (p *backpressure) delayedNodes(idle time.Duration) bool {
 	return !timedOut
 }
 
-// isFlooding reports whether a client with a full backlog has sent so much that it must be paused too, because the responses to its pings
-// add to that backlog. Below this limit its pings and acknowledgements must still be read, or its node would time it out.
+// isFlooding reports whether the driver must stop reading from the client too. A client with a full backlog is normally still read, or its
+// node would time it out. But the responses to its pings add to the backlog, so there is a limit on what it may send meanwhile.
 func (p *backpressure) isFlooding(client *leg) bool {
 	return client.read-p.readWithCapacity > maxLegBacklog
 }

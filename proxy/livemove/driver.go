@@ -23,9 +23,11 @@ const (
 	over
 )
 
-// driver does the I/O of a live move, which moves a connected client to another node. Normally the relay forwards between the client and
-// its endpoint, as a pair. The driver splits that pair, and runs the state machine, a [takeover.Move], on three streams (legs): the client,
-// the old node and the new node. The logins at other nodes block, so a separate goroutine does them, the [search].
+// driver does the I/O of a live move, which moves a connected client to another EMQX node.
+//
+// Normally the relay forwards between the client and its endpoint, as a pair. The driver splits that pair, and handles three streams,
+// called legs: the client, the old node and the new node. A state machine, [takeover.Move], decides where their bytes go. Logging in at
+// other nodes blocks, so a separate goroutine does that. It is called the [search].
 //
 // The driver's methods run as events of one [relay.Group], and so never overlap. The legs only buffer what they receive. step processes
 // those bytes at the end of each iteration of the event loop.
@@ -195,10 +197,10 @@ func (d *driver) beginIfAligned() {
 // eitherSideClosed reports whether the client or the endpoint that serves it is closed.
 func (d *driver) eitherSideClosed() bool { return d.legs[takeover.Client].closed || d.server.closed }
 
-// searchWaits reports whether the search waits to learn if it may send CONNECT.
+// searchWaits reports whether the search is waiting for permission to send CONNECT.
 func (d *driver) searchWaits() bool { return d.searchWaiter != nil }
 
-// notifySearch tells the waiting search what keeps it from sending CONNECT, or "" if nothing does.
+// notifySearch answers the waiting search. obstacle says why it must not send CONNECT, and "" permits it.
 func (d *driver) notifySearch(obstacle string) {
 	d.searchWaiter <- obstacle
 	d.searchWaiter = nil
@@ -304,8 +306,10 @@ func (d *driver) awaitEnd() {
 	d.leave(nil)
 }
 
-// leave finishes the move. pair is nil if the connection has ended. If the state machine has run, its pings have restarted the endpoint's
-// keepalive timer. leave then reports how long the client has been silent, so that the caller can enforce the keepalive itself.
+// leave finishes the move. pair is nil if the connection has ended.
+//
+// The state machine sends PINGREQs of its own, which make the endpoint notice a silent client too late. If it has run, leave reports how
+// long the client has really been silent, so that the caller can enforce the keepalive.
 func (d *driver) leave(pair relay.Pair) {
 	d.stage = over
 	d.group.Release()

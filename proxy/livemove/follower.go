@@ -16,16 +16,17 @@ type Packets interface {
 	AtClientBoundary() bool
 }
 
-// Follower watches a relayed connection, and keeps what a live move needs to log the client in at another node. It wraps the connection's
-// [Packets] and takes their place as the [relay.Follower], so that connections which cannot move need no field for it.
+// Follower watches a relayed connection, and keeps what mqedge needs to log the client in at another node without disconnecting it (a live
+// move). It wraps the connection's [Packets] instead of being a field of the connection, so that clients that cannot move use no memory for
+// it.
 type Follower struct {
 	packets Packets
 	session takeover.Session // It contains the password. It is not a pointer, because a separate allocation would take more memory.
 	opening unique.Handle[Opening]
 }
 
-// Opening is what an endpoint is sent before CONNECT: the PROXY header and the WebSocket request. A [Follower] interns it. So that most
-// clients share one value, it omits the client's address and common name, which the connection knows anyway.
+// Opening is what an endpoint is sent before CONNECT: the PROXY header and the WebSocket request. Openings are interned to save memory. The
+// client's address and certificate name would make each one unique, so they are left out, and a move takes them from the connection.
 type Opening struct {
 	Header    proxyheader.Header // without Source
 	OwnName   bool               // The common name was removed from Header; use [Options].CommonName.
@@ -43,7 +44,7 @@ type Saved struct {
 	Opening Opening
 }
 
-// Follow wraps packets in a [Follower], for a client whose endpoint has responded to connect with connack. commonName is the name in the
+// Follow wraps packets in a [Follower], given the CONNECT and CONNACK packets of the client's login. commonName is the name in the
 // client's certificate. If the client can never move, Follow returns packets itself, and the reason.
 func Follow(packets Packets, connect, connack []byte, o Opening, commonName string) (Packets, takeover.Reason) {
 	f := &Follower{packets: packets}
@@ -80,7 +81,7 @@ func Unwrap(f relay.Follower) (relay.Follower, *Follower) {
 	return f, nil
 }
 
-// Save must not be called while the pair is relayed.
+// Save returns the state for an upgrade. It must not be called while the connection is being relayed.
 func (f *Follower) Save() *Saved {
 	return &Saved{Session: f.session.Save(), Opening: f.opening.Value()}
 }

@@ -15,13 +15,16 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// search is the blocking part of a live move: it logs the client in at other endpoints, in its own goroutine. The [driver] meanwhile holds
-// back the client's packets in the event loop, and does not release them until the search has reported that no login is in flight. search
-// implements [reach.Caller], [reach.Client] and [reach.Takeover].
+// search finds the new endpoint in a live move, which moves a connected client to another node. It sends the client's CONNECT to other
+// endpoints until one accepts it. These logins block, so the search has its own goroutine.
+//
+// The [driver] is the part of the move that runs in the event loop. It holds back the client's packets while a login is in flight.
+//
+// search implements [reach.Caller], [reach.Client] and [reach.Takeover].
 type search struct {
 	*Move
 	driver      *driver     // nil before the first Hold
-	obstacle    string      // Why Hold has forbidden a CONNECT, or "".
+	cannotMove  string      // Why Hold has not allowed CONNECT to be sent, or "".
 	cancelReset func() bool // Stops s.ctx from resetting the latest connection. It returns false if the reset has already begun.
 }
 
@@ -58,7 +61,7 @@ func (s *search) run() {
 		return
 	}
 	d := s.driver
-	if d == nil { // The pair was never taken apart.
+	if d == nil { // No CONNECT was sent, and the client is still relayed to its old endpoint.
 		s.finish(served.MoveResult{Reason: s.reasonFor(err)}, s.pair, 0)
 		return
 	}
@@ -103,12 +106,12 @@ func (s *search) passToDriver(next *reach.Endpoint, r *reach.Response) {
 	d.post(func() { d.giveUp(takeover.TimedOut.String()) })
 }
 
-// reasonFor returns why the client stays after a search that has ended with err.
+// reasonFor returns why the client was not moved, after a search that has ended with err.
 func (s *search) reasonFor(err error) string {
 	interrupted := err == reach.ErrCanceled || err == reach.ErrClientLeft || s.ctx.Err() != nil
 	switch {
 	case interrupted:
-		return cmp.Or(s.obstacle, served.Busy)
+		return cmp.Or(s.cannotMove, served.Busy)
 	case dial.IsLocal(err):
 		return served.LocalLimit
 	case errors.Is(err, balancer.ErrNoEndpoint):
@@ -145,7 +148,7 @@ func (s *search) Authenticate(io.ReadWriter, []byte) error { return mqtt.ErrNotC
 // Hold waits until the driver holds back the client's packets, and reports whether CONNECT may be sent. Its first call starts the driver.
 func (s *search) Hold() bool {
 	if s.driver == nil && !s.Canceled() {
-		s.driver, s.obstacle = s.split()
+		s.driver, s.cannotMove = s.split()
 	}
 	d := s.driver
 	if d == nil {
@@ -154,14 +157,15 @@ func (s *search) Hold() bool {
 	ready := make(chan string, 1)
 	d.post(func() { d.searchWaiter = ready })
 	select {
-	case s.obstacle = <-ready:
+	case s.cannotMove = <-ready:
 	case <-s.ctx.Done():
 	}
-	return s.obstacle == "" && !s.Canceled()
+	return s.cannotMove == "" && !s.Canceled()
 }
 
-// Failed tells the driver that an endpoint was sent CONNECT and has not taken the client. If several endpoints do not find the session, the
-// move's result names the first one that is left with an empty session, or else the latest one.
+// Failed tells the driver that the login at addr has failed after CONNECT was sent. An endpoint that does not find the client's session
+// creates an empty one, and leftEmpty means that this session still exists. The move's result names the first endpoint with leftEmpty, or
+// else the latest endpoint that did not find the session.
 func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
 	d := s.driver
 	d.post(func() {
@@ -173,8 +177,8 @@ func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
 	})
 }
 
-// CleanConnect returns the CONNECT that discards the empty session which a failed login has created. It returns nil if the client has gone,
-// because the client may have reconnected, and this CONNECT would then disconnect it.
+// CleanConnect returns the CONNECT that discards the empty session which a failed login has created. It returns nil if the client has gone.
+// The client may have reconnected by now, and this CONNECT would disconnect it.
 func (s *search) CleanConnect() []byte {
 	if s.clientGone.Load() {
 		return nil
