@@ -6,7 +6,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// addedWillDelay is the will delay in seconds that keeps a takeover from publishing the will. Any value above 0 does that.
+// In a live move, mqedge sends the client's CONNECT to another node, which takes the session over while the client stays connected. This
+// file decides which CONNECT packets allow that.
+
+// addedWillDelay is the delay in seconds that [Prepare] gives to a will. A takeover would publish a will that has no delay.
 const addedWillDelay = 1
 
 // Classify returns why the client that sent this CONNECT can never move live (its obstacle), or None. webSocket says whether the node is
@@ -19,7 +22,7 @@ func Classify(connect []byte, webSocket bool) Reason {
 	if obstacle := classify(&f); obstacle != None {
 		return obstacle
 	}
-	// When a WebSocket connection closes and ends its session, EMQX drops a will that has a delay. So no delay may be added.
+	// Over WebSocket, Prepare cannot add a delay: EMQX would drop the delayed will when the connection closes and ends the session.
 	if webSocket && hasUndelayedWill(&f) {
 		return WillWithoutDelay
 	}
@@ -29,8 +32,8 @@ func Classify(connect []byte, webSocket bool) Reason {
 // classify returns the first obstacle in a CONNECT that applies whatever the transport is, or None.
 func classify(f *mqtt.ConnectFields) Reason {
 	beforeMQTT5 := f.Level != mqtt.Level5
-	// Before MQTT 5, one flag both discards the previous session and ends the new session with its connection. A takeover has to clear
-	// the flag, so the session would outlive the client. Discarding the session afterwards could disconnect the device's next connection.
+	// A takeover has to clear the Clean Session flag, or the new node would discard the session. Before MQTT 5, that also makes the session
+	// persistent. mqedge cannot safely delete the session later, because the device may have reconnected by then.
 	cleanSession := beforeMQTT5 && f.Flags&mqtt.CleanStartFlag != 0
 	switch {
 	case f.Level == mqtt.Level31: // Its CONNACK has no Session Present.
@@ -55,15 +58,14 @@ func hasUndelayedWill(f *mqtt.ConnectFields) bool {
 	return hasWill(f) && f.WillProperties.Int(mqtt.WillDelay, 0) == 0
 }
 
-// mayAddWillDelay reports whether a will can be given a delay that nobody notices. That needs MQTT 5 and a session that ends with its
-// connection, because the end of the session publishes the will.
+// mayAddWillDelay reports whether a will delay would go unnoticed. With session expiry 0, the session ends when the client is lost. The
+// broker then publishes the will at once, whatever its delay (MQTT 5.0 section 3.1.3.2.2).
 func mayAddWillDelay(f *mqtt.ConnectFields) bool {
 	return f.Level == mqtt.Level5 && f.Properties.Int(mqtt.SessionExpiry, 0) == 0
 }
 
 // Prepare returns the CONNECT to send to the client's first node, so that the client can move later. It adds a will delay if that is
-// needed, and otherwise returns connect itself. If the client is lost, the will is still published at once, because the session ends then
-// (MQTT 5.0 section 3.1.3.2.2). Prepare is only for clients in which [Classify] has found no obstacle.
+// needed, and otherwise returns connect itself. Call it only if [Classify] has returned None.
 func Prepare(connect []byte) []byte {
 	f, err := mqtt.SplitConnect(connect)
 	if err != nil {

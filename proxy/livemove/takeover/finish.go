@@ -14,8 +14,8 @@ func (m *Move) resume(node Peer, result Result) {
 }
 
 // returnToOld gives the client back to the old node. It first waits for the responses to the Move's own PINGREQs, which the client must
-// not see. It ends the connection instead if the old node has closed or does not respond, or if a takeover may have begun, because the old
-// node then delivers no more messages.
+// not see. It ends the connection instead if the old node has closed or does not respond. It also does so if a takeover may have begun,
+// because a node delivers no more messages from the start of a takeover.
 func (m *Move) returnToOld() {
 	if m.closed[Old] {
 		m.endWithoutOld()
@@ -72,8 +72,8 @@ func (m *Move) takeoverEndedSession() bool {
 }
 
 // fail ends a connection that no node can serve any more. If the new node may have died with the only copy of the will, the caller must
-// first log in once more to get the will published; see [Move.WantsRescue]. The client stays connected until then, because otherwise it
-// could reconnect, and that login would take over its new connection.
+// first log in once more to get the will published; see [Move.WantsRescue]. The client is kept connected until then. If it could reconnect
+// earlier, the caller's login would take the session away from the client's new connection.
 func (m *Move) fail(reason Reason, newMayHaveDied bool) {
 	willAtRisk := newMayHaveDied && m.willIsDue()
 	if !willAtRisk {
@@ -100,7 +100,7 @@ func (m *Move) end(reason Reason) {
 	} else {
 		m.release(Old)
 	}
-	// A client that gets the DISCONNECT "Session taken over" concludes that its id is used twice, and may not reconnect.
+	// Hide a DISCONNECT "Session taken over" that the move has caused. The client would think that its id is used twice, and might give up.
 	takenOverByMove := m.maybeTakenOver && m.oldReportedTakeover
 	if takenOverByMove {
 		m.nodeDisconnect = nil

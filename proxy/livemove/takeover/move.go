@@ -7,7 +7,7 @@ type Peer uint8
 
 const (
 	Client Peer = iota
-	Old         // the node that has the session
+	Old         // the EMQX node that has served the client so far
 	New         // the node that has accepted the CONNECT
 )
 
@@ -51,7 +51,7 @@ type Move struct {
 	result  Result // its Reason is set as soon as the move cannot succeed
 
 	in, out [3][]byte // by Peer
-	closed  [3]bool
+	closed  [3]bool   // by Peer
 
 	ticks        int    // Calls of Tick since the current wait began.
 	stalledTicks int    // Calls of Stall in the wait for the old node.
@@ -62,7 +62,7 @@ type Move struct {
 
 	failure             Reason // The most informative reason among the failed logins.
 	maybeTakenOver      bool   // A new node may have begun a takeover, so either node may have the session.
-	newNodeDied         bool   // A node has got CONNECT and has closed without a response.
+	newNodeDied         bool   // A node was sent CONNECT, and closed the connection without a response.
 	nodeDisconnect      []byte // A node's DISCONNECT, which the client gets only if its connection ends.
 	oldReportedTakeover bool   // nodeDisconnect is the old node's, and says that the session was taken over.
 	wasClosing          bool   // A DISCONNECT may have been relayed before the move began.
@@ -76,8 +76,9 @@ func (s *Session) Begin() *Move {
 }
 
 // Ready reports whether the caller may send a CONNECT to a new node now. That is allowed when the client and the old node are still
-// connected, and the old node has processed everything that it was sent. If decided is false, ask again after the next event. Otherwise
-// obstacle is None, or says why no CONNECT may be sent.
+// connected, and the old node has processed everything that it was sent.
+//
+// If decided is false, ask again after the next event. Otherwise obstacle is the reason why no CONNECT may be sent, or None if one may.
 func (m *Move) Ready() (obstacle Reason, decided bool) {
 	switch {
 	case m.closed[Old]:
@@ -162,8 +163,8 @@ func (m *Move) Closed(p Peer) {
 
 // Tick reports that about half a second has passed, which is shorter than any keepalive.
 func (m *Move) Tick() {
-	// While the old node is still sending, its PINGRESP is queued behind that data. If the node serves the client meanwhile, waiting does
-	// no harm, so any data restarts the timeout.
+	// After GiveUp, the Move waits for the old node's PINGRESP, which may be queued behind other data. Unless a takeover may have begun,
+	// the old node serves the client during this wait. A long wait is then harmless, so any data from the node restarts the timeout.
 	servedByOld := m.phase == returning && !m.maybeTakenOver && m.oldSent
 	if servedByOld {
 		m.ticks = 0

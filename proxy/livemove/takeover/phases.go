@@ -8,8 +8,12 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// phase is the state of a [Move], which moves a client from the old node to a new node. A successful move runs through the first five
-// phases in order. From the phase holding on, the client is held: its packets are buffered instead of forwarded.
+// phase is the state of a [Move], which moves a connected client from the old EMQX node to a new node. The caller logs in at the new node
+// with the client's id, and MQTT's session takeover then ends the old connection. The Move sends PINGREQs of its own, because a PINGRESP
+// shows that a node has processed everything before it.
+//
+// A successful move runs through the first five phases in order. In all but the first, the client is held: its packets are buffered
+// instead of forwarded.
 type phase uint8
 
 const (
@@ -25,14 +29,14 @@ const (
 	finished
 )
 
-// Patience is the timeout for the old node's PINGRESP before a login, in calls of [Move.Tick]. The other timeouts are longer, because they
-// end the client's connection.
+// Patience is how many ticks (calls of [Move.Tick]) a Move waits for the old node's first PINGRESP. The timeouts below are longer, because
+// the client loses its connection if one of them expires.
 const Patience = 6
 
 const (
 	// newNodeTimeoutTicks is how many ticks a takeover may take after the new node has accepted the client.
 	newNodeTimeoutTicks = 2 * Patience
-	// returnTimeoutTicks is how many ticks a client that is to stay waits for the old node's PINGRESPs.
+	// returnTimeoutTicks is how many ticks the phase returning may take.
 	returnTimeoutTicks = 3 * Patience
 )
 
@@ -70,10 +74,10 @@ func (m *Move) step() {
 	}
 }
 
-// pause begins to hold the client at the end of its current packet, unless an obstacle has appeared by then.
+// pause begins to hold the client at the end of its current packet, unless the move has become impossible by then.
 func (m *Move) pause() {
 	m.completePacket(Client, Old, client)
-	if _, hasObstacle := m.Ready(); hasObstacle { // In this phase, Ready is decided only if there is an obstacle.
+	if _, impossible := m.Ready(); impossible { // In this phase, the only decision that Ready can report is a refusal.
 		return
 	}
 	if !m.session.atBoundary(client) {

@@ -1,6 +1,7 @@
 package takeover
 
-// Reason says why a client cannot move, or why a move failed. The values are part of a saved [Session], so new ones go at the end.
+// Reason says why a client cannot be moved from its old broker node to a new one while it stays connected, or why such a live move failed.
+// The values are part of a saved [Session], so new ones go at the end.
 type Reason uint8
 
 const (
@@ -9,11 +10,11 @@ const (
 	// Obstacles: properties of the client or its connection that rule out a live move before one begins.
 	CleanSession
 	CleanSessionWithWill
-	WillWithoutDelay
-	Version31
+	WillWithoutDelay // The takeover would publish the will.
+	Version31        // The CONNACK of MQTT 3.1 does not say whether the new node has found the session.
 	EnhancedAuthentication
-	UnknownClientID
-	TopicAliases
+	UnknownClientID // The node has assigned the client id without revealing it.
+	TopicAliases    // The new node would not know the aliases.
 	Malformed
 	Closing
 
@@ -30,8 +31,8 @@ const (
 	SessionEnded
 	OldNodeSilent
 
-	NotTranslated // An obstacle that was added later.
-	SlowClient    // A failure that was added later.
+	NotTranslated // An obstacle: an MQTT 3 client could not be presented to its node as an MQTT 5 client.
+	SlowClient    // A failure: the old node's response waits behind data that the client has not read.
 )
 
 var reasons = [...]struct{ name, text string }{

@@ -7,8 +7,8 @@ import (
 	"unique"
 )
 
-// saved is the state of a [Session] in the handover of an upgrade. The other process may have an older or newer version, so fields are
-// only added, and keep their meaning.
+// saved is the state of a [Session], which an upgrade of mqedge passes to the next process. Session documents the fields. That process may
+// have an older or newer version, so fields are only added, and keep their meaning.
 type saved struct {
 	Connect          []byte
 	Terms            terms
@@ -19,7 +19,7 @@ type saved struct {
 	Obstacle         Reason
 }
 
-// isUsable reports whether this version can move such a client, and knows the saved Reason and parser steps. A newer version may have more.
+// isUsable reports whether this version of mqedge can move the saved client. A newer version may have saved values that this one lacks.
 func (v *saved) isUsable() bool {
 	canMove := Classify(v.Connect, false) == None
 	knownObstacle := int(v.Obstacle) < len(reasons)

@@ -6,6 +6,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
+// This file parses a connection's MQTT packets as they are relayed, to learn what a move to another node depends on: which messages the
+// client has not acknowledged yet, and whether there is an obstacle, which is anything that rules the move out.
+
 // Packet types (MQTT 5.0 section 2.1.2).
 const (
 	publish    = 3
@@ -23,7 +26,7 @@ const (
 	qosFlags = 0x06
 )
 
-// hasPacketID reports whether a PUBLISH with this first byte has a packet identifier, which it has with QoS 1 and 2.
+// hasPacketID reports whether a PUBLISH with this first byte has QoS 1 or 2.
 func hasPacketID(first byte) bool { return first&qosFlags != 0 }
 
 // side is the sender of a stream.
@@ -44,7 +47,7 @@ type stream struct {
 	Step       step
 }
 
-// step says what the next byte is. High and Low are the two bytes of a packet identifier, or of the length of a string. The values are
+// step says what the next byte is. The suffixes High and Low name the two bytes of a packet identifier or a string's length. The values are
 // saved for an upgrade, so they must not change.
 type step uint8
 
