@@ -5,8 +5,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// Settings are the keys of an upstream's live_move section. They say how a client's CONNECT is changed so that the client can move live.
-// The times are in seconds. The zero value changes nothing.
+// In a live move, mqedge takes a client's session over at another EMQX node, while the client stays connected. That works only if the
+// session outlives the old connection for a short time, the grace, and if the will is delayed as long. This file rewrites a client's
+// CONNECT to ask for both. MQTT 3 cannot express them, so an MQTT 3 CONNECT is translated to MQTT 5.
+
+// Settings are an upstream's live_move configuration. The times are in seconds. The zero value changes nothing.
 type Settings struct {
 	Grace     uint32 // Session expiry and will delay are raised to at least this value. 0 turns off all changes.
 	Translate bool   // MQTT 3 clients may be presented to the endpoint as MQTT 5 clients.
@@ -16,7 +19,7 @@ type Settings struct {
 	KeepZeroExpiry bool
 }
 
-// Client has the properties that decide whether [Settings] change a client. The times are in seconds, and are 0 before MQTT 5.
+// Client has the properties that decide whether a client's CONNECT is changed. The times are in seconds, and are 0 before MQTT 5.
 type Client struct {
 	Level        byte // The protocol level.
 	CleanStart   bool
@@ -27,7 +30,7 @@ type Client struct {
 	WebSocket    bool
 }
 
-// Changes reports whether the settings change a client's CONNECT. They do not if it can move live as it is, or could not move anyway.
+// Changes reports whether the settings change a client's CONNECT. It is false if the client needs no change to move, or can never move.
 func (s Settings) Changes(c Client) bool {
 	if s.Grace == 0 {
 		return false
@@ -66,7 +69,8 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 		t.terms.Grace = s.Grace
 		f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.terms.Expiry, s.Grace))
 	}
-	// The will is delayed even if the expiry stays 0, or a takeover would publish it. The end of the session still publishes it at once.
+	// A takeover would publish a will without a delay, so add the delay even if the expiry stays 0. It does not postpone the will after a
+	// real disconnect, because the session then ends at once.
 	if s.delaysWill(c) {
 		f.WillProperties = f.WillProperties.With(mqtt.WillDelay, s.Grace)
 	}
@@ -89,7 +93,7 @@ func (s Settings) translates(c Client) bool {
 	return s.SessionExpiry > 0 && !movesAsItIs
 }
 
-// exempts reports whether this session expiry is left as it is, instead of being raised to Grace.
+// exempts reports whether this session expiry is not raised to Grace.
 func (s Settings) exempts(expiry uint32) bool { return s.KeepZeroExpiry && expiry == 0 }
 
 // delaysWill reports whether the client has a will that would be published before the grace has passed.

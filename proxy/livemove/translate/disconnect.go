@@ -2,8 +2,11 @@ package translate
 
 import "github.com/mqedge/mqedge/proxy/mqtt"
 
-// translateDisconnect appends the translation of a client's DISCONNECT, once the packet is complete. mqedge has raised the session expiry
-// in CONNECT to a minimum, the grace, and a DISCONNECT can lower it again. The packet passes unchanged unless mustKeepGrace forbids that.
+// To let a session survive a move to another node, mqedge raises the session expiry in CONNECT to a minimum, the "grace". A client's
+// DISCONNECT can lower the expiry again. That can do harm: when the expiry falls to 0, EMQX drops a delayed will, and the unacknowledged
+// messages of shared subscriptions.
+
+// translateDisconnect appends a client's DISCONNECT to dst, once the packet is complete. If necessary, it restores the grace in it.
 func (t *Translator) translateDisconnect(dst []byte, h *header) []byte {
 	if t.Translates() && h.left() > 0 { // Only MQTT 5 has a body here.
 		h.malformed = true
@@ -22,9 +25,8 @@ func (t *Translator) translateDisconnect(dst []byte, h *header) []byte {
 	return mqtt.AppendDisconnectWith(dst, code, properties.With(mqtt.SessionExpiry, t.terms.Grace))
 }
 
-// mustKeepGrace reports whether the session expiry in a DISCONNECT must be replaced with the grace. When the expiry falls to 0, EMQX drops
-// a delayed will, and the unacknowledged messages of shared subscriptions. So a lower expiry may pass only if the client wants no will,
-// and it is also below the expiry that the client had asked for. Such a client would lose the same messages without mqedge.
+// mustKeepGrace reports whether the session expiry in a DISCONNECT must be replaced with the grace. A lower expiry is allowed in one case:
+// the client discards its will, and goes below the expiry of its own CONNECT. That client would lose the same messages without mqedge.
 func (t *Translator) mustKeepGrace(code byte, properties mqtt.Properties) bool {
 	expiry := properties.Int(mqtt.SessionExpiry, t.terms.Grace)
 	if expiry >= t.terms.Grace {

@@ -2,8 +2,8 @@
 // disconnected. It implements an upstream's live_move section for package proxy, and does no I/O.
 //
 // EMQX hands a session to another node without harm only if the session outlives its connection, and if its will has a delay.
-// [Settings.Prepare] writes both times into the client's first CONNECT packet. Their lower bound is the grace. MQTT 3.1 and 3.1.1
-// cannot express these times, so a client of these versions is presented to the endpoint as a client of MQTT 5.
+// [Settings.Prepare] therefore raises the Session Expiry and the Will Delay in the client's CONNECT to a configured minimum, the grace.
+// MQTT 3.1 and 3.1.1 lack these properties, so a client of these versions is presented to the endpoint as a client of MQTT 5.
 //
 // For example, with a grace of 1 s, an MQTT 3.1.1 client with a clean session and a will reaches EMQX as an MQTT 5 client whose Session
 // Expiry and Will Delay are both 1 s. The client itself keeps speaking MQTT 3.1.1.

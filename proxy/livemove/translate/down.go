@@ -2,8 +2,8 @@ package translate
 
 import "io"
 
-// This file translates the packets of an endpoint that speaks MQTT 5 for a client that speaks MQTT 3. They lose their properties, and the
-// reason codes that MQTT 3 lacks.
+// This file translates the packets of an endpoint that speaks MQTT 5 for a client that speaks MQTT 3. The translation removes the
+// properties, and the reason codes that MQTT 3 lacks.
 
 // fromServer appends the translation of a packet's header, which is all fields before the properties. It sets t.down to drop or copy the
 // rest of the packet. It appends nothing while h is incomplete. MQTT 3 has no DISCONNECT from the server, so that packet returns io.EOF.

@@ -48,7 +48,7 @@ type Translator struct {
 // terms has the values from the client's CONNECT that later packets depend on.
 type terms struct {
 	Grace  uint32 // The minimum session expiry in seconds; see [Settings]. It is 0 if the expiry was not raised to a minimum.
-	Expiry uint32 // The session expiry that the client would have without the grace.
+	Expiry uint32 // The session expiry before it was raised to Grace.
 	Level  byte   // The client's protocol level.
 	Bridge bool   // The client is another broker.
 }
@@ -66,7 +66,7 @@ type direction struct {
 // Translates reports whether the client and the endpoint speak different versions.
 func (t *Translator) Translates() bool { return t.terms.Level != mqtt.Level5 }
 
-// HasGrace reports whether the endpoint keeps the session after the connection, whatever the client has asked for.
+// HasGrace reports whether the session expiry is at least terms.Grace, so that the session outlives the connection.
 func (t *Translator) HasGrace() bool { return t.terms.Grace > 0 }
 
 // FromClient appends the translation of the client's next bytes to dst. After an error, out has the translation up to the malformed packet,
@@ -85,7 +85,7 @@ func (t *Translator) FromClient(dst, p []byte) (out []byte, err error) {
 }
 
 // FromServer is like FromClient for the bytes of the endpoint, beginning with CONNACK. The result may be p itself. The error is [io.EOF]
-// after the endpoint's DISCONNECT, which the client cannot be sent.
+// after the endpoint's DISCONNECT, because MQTT 3 has no DISCONNECT from the server.
 func (t *Translator) FromServer(dst, p []byte) ([]byte, error) {
 	if !t.Translates() {
 		return p, nil
