@@ -5,10 +5,13 @@ import (
 	"time"
 )
 
+// This file decides whether failing logins are an outage. A few clients with wrong passwords are normal. It is a lockout if the fleet, the
+// devices that are normally connected, has gone and cannot log in again. The fleet's size is taken to be the recent peak of connections.
+
 const (
 	// period is how often History.Fleet is rotated. So the peak number of connections is remembered for between one and two periods.
 	period = 15 * time.Minute
-	// deadConnectionTime is how long the old connection of a device that already fails may still be open.
+	// deadConnectionTime is how long a device's dead connection may still count as open while its new logins already fail.
 	deadConnectionTime = 5 * time.Minute
 
 	// History.Lead, the number of failed minus served attempts, is clamped to these bounds, so that only the latest attempts count.
@@ -16,15 +19,15 @@ const (
 	// minFailures is the History.Lead from which even a single failing device is reported, if the fleet is missing.
 	minFailures = 5
 
-	// A lockout is reported when as many devices fail in a row as the fleet has, but at least minLockedOut. For a large fleet, maxLockedOut
-	// devices are enough. Fewer could fail in a row by chance.
+	// A lockout is reported when a number of devices fail without a success in between. That number is the fleet's size, clamped to these
+	// bounds. Fewer devices could fail in a row by chance.
 	minLockedOut, maxLockedOut = 2, 5
-	// The level is Refusing if 1 % of the connected clients fail, but at least minFleet and at most maxMany, which still fit into a [Log].
+	// The level is Refusing if many clients fail: 1 % of the connected clients, clamped to these bounds. maxMany clients fit into a [Log].
 	// minFleet is also the smallest number of lost connections that counts as a lost fleet.
 	minFleet, maxMany = 10, 1000
 )
 
-// Level is the severity of the login failures at a [Subject]. The values are part of the handover state.
+// Level is the severity of the login failures at a [Subject]. An upgrade passes the numeric values to the next process.
 type Level int
 
 const (
@@ -33,9 +36,8 @@ const (
 	LockedOut       // Most attempts fail, and the fleet is missing.
 )
 
-// History is what a [Judge] remembers about the logins at one subject: a listener, an upstream or an endpoint. From it, the Judge decides
-// whether the subject's fleet is locked out. The fleet is the devices that the subject normally serves, measured by its recent peak of
-// connections. The History is passed to the next process in an upgrade.
+// History is what a [Judge] remembers about the logins at one subject: a listener, an upstream or an endpoint. It is passed to the next
+// process in an upgrade.
 type History struct {
 	Subject
 	Level     Level   `json:"level,omitempty"`
@@ -52,7 +54,7 @@ type History struct {
 	FineAt    time.Time `json:"fine_at,omitzero"`   // When the level was last Fine.
 	Lead      int       `json:"lead,omitempty"`     // Failed minus served attempts, clamped to minLead and maxLead.
 
-	pausedSince time.Time // When the failures stopped justifying the level, without any client being served. Otherwise zero.
+	pausedSince time.Time // When the failures subsided although no client was served, or zero.
 }
 
 // Fleet counts the connections and successful logins of a subject in one period.
@@ -129,8 +131,8 @@ func (h *History) judge(all failures, t Tally, now time.Time) {
 	h.Cause = failing.cause()
 }
 
-// keepsLevelDuringPause reports whether the level stays although the attempts have paused. If the subject had a fleet, it stays, because
-// locked-out devices back off. Otherwise it expires, because a standby edge may never see a successful login that would reset it.
+// keepsLevelDuringPause reports whether the level stays although the attempts have paused. With a fleet it stays, because the devices may
+// only be backing off. Without a fleet the level expires, because a standby proxy may never see the successful login that would reset it.
 func (h *History) keepsLevelDuringPause(pause time.Duration) bool {
 	hadFleet := h.Peak() > 0 || h.logins() > 0
 	return hadFleet || pause < failureRetention
@@ -181,8 +183,8 @@ func (h *History) locksOutFleet(failing failures) bool {
 }
 
 // locksOutBriefClients detects the lockout of devices that connect only briefly, such as sensors that send one reading. Few of them are
-// connected at any time, so the number of connections hardly drops. Instead, the devices that have begun to fail since the latest login
-// must be at least as many as the connected clients. So must the recent brief logins.
+// connected at any time, so the number of connections hardly drops. Instead, two counts must reach the number of connected clients: the
+// recent brief logins, and the devices that have begun to fail since the latest success.
 func (h *History) locksOutBriefClients(failing failures) bool {
 	if h.isEndpoint() { // Such clients get in at another endpoint.
 		return false
@@ -199,7 +201,7 @@ func (h *History) enoughForLockout() int {
 		return maxLockedOut
 	}
 	devices := h.Peak()
-	if devices <= 1 { // Its devices may connect only for a moment.
+	if devices <= 1 { // The peak misses devices that connect only for a moment.
 		devices = h.logins()
 	}
 	return min(max(devices, minLockedOut), maxLockedOut)

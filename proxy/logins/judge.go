@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// coverDelay is how long a listener or an upstream must have been failing before the upstreams and endpoints behind it are reset to [Fine].
-// Until then it may be a false alarm, because failures are known sooner than successes.
+// coverDelay is how long an outer subject (see [Judge]) must keep failing before it gets the whole blame, and its inner subjects are reset
+// to [Fine]. A shorter failure may be a false alarm, because failed logins are known sooner than successful ones.
 const coverDelay = 10 * time.Second
 
 // Subject is a listener, an upstream, or an endpoint with its upstream.
@@ -21,8 +21,8 @@ func (s Subject) isEndpoint() bool { return s.Endpoint != "" }
 
 // Judge finds the subjects at which logins fail, and keeps a [History] for each subject. The zero value is ready to use.
 //
-// Clients reach an endpoint through a listener and an upstream, so one fault can show at all three. The outer subject then covers the inner
-// ones (see isCovered), and only the outer subject is reported.
+// A client passes a listener (the outermost subject), an upstream and an endpoint, so one fault can show at all three. A failing outer
+// subject "covers" the failures of the inner ones, and only the outer subject is reported.
 type Judge struct {
 	histories map[Subject]*History
 }
@@ -56,7 +56,7 @@ func (j *Judge) track(connected map[Subject]int, now time.Time) {
 	j.histories = histories
 }
 
-// toReport returns the failing subjects that are not covered. An endpoint is included only if the other endpoints of its upstream succeed.
+// toReport returns the failing subjects that are not covered. It blames an endpoint only if its siblings succeed.
 func (j *Judge) toReport(now time.Time) (all []History) {
 	for _, h := range j.histories {
 		if h.Level == Fine || j.isCovered(h, now) {
@@ -70,7 +70,7 @@ func (j *Judge) toReport(now time.Time) (all []History) {
 	return all
 }
 
-// resetCovered resets the subjects that have been covered for coverDelay to Fine. They did not cause their failures, so they must not be
+// resetCovered marks subjects as Fine once they have been covered for coverDelay. They did not cause their failures, so they must not be
 // reported when the outer subject recovers.
 func (j *Judge) resetCovered(now time.Time) {
 	var covered []*History // They are changed afterwards, because an upstream that is covered may itself cover its endpoints.
@@ -105,19 +105,19 @@ func (j *Judge) isCovered(h *History, since time.Time) bool {
 // othersSucceed reports whether the other endpoints of the upstream accept most attempts, and have accepted one more recently than this
 // endpoint. Endpoints that are locked out themselves do not count.
 func (j *Judge) othersSucceed(endpoint *History) bool {
-	lead := 0
+	failedMinusServed := 0
 	servedSince := false
 	for _, other := range j.histories {
 		isSibling := other != endpoint && other.isEndpoint() && other.Upstream == endpoint.Upstream
 		if !isSibling || other.Level == LockedOut {
 			continue
 		}
-		lead += other.Lead
+		failedMinusServed += other.Lead
 		if other.ServedAt.After(endpoint.ServedAt) {
 			servedSince = true
 		}
 	}
-	mostSucceed := lead < 0
+	mostSucceed := failedMinusServed < 0
 	return mostSucceed && servedSince
 }
 
@@ -154,8 +154,8 @@ func talliesOf(reports map[string]Report) (tallies map[Subject]Tally, through ma
 	return tallies, through
 }
 
-// failuresOf returns the failing clients of each subject. A client that another endpoint has served since its failure counts only against
-// the endpoint at which it failed.
+// failuresOf returns the failing clients of each subject. If a client has failed at one endpoint and then succeeded at another, only the
+// first endpoint is blamed.
 func failuresOf(reports map[string]Report) map[Subject]failures {
 	failing := make(map[Subject]failures)
 	for listener, r := range reports {

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// settleTime is how long a connection must last until its login counts as successful (served). Until then it is unsettled.
+	// settleTime is how long a connection must last until its login counts as successful, or "served". Until then the login is "unsettled".
 	settleTime = 2 * time.Second
 	// failureRetention is how long a client counts as failing after its latest attempt. It exceeds the longest backoff of common libraries.
 	failureRetention = 30 * time.Minute
@@ -25,7 +25,7 @@ type Log struct {
 	unsettled   map[uint64]login   // Connections younger than settleTime, by connection id.
 	failing     map[uint64]Failing // By [Client.identity].
 	servedBits  map[uint64]uint64  // By address. Each served client sets one of the 64 bits, which estimates their number.
-	servedNames map[uint64]bool
+	servedNames map[uint64]bool    // By [Client].Name.
 }
 
 type login struct {
@@ -86,7 +86,7 @@ func (l *Log) Block(c Client) {
 func (l *Log) Begin(connection uint64, a Attempt, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.unsettled) >= maxEntries { // The result cannot be awaited, so the attempt counts as it looks now.
+	if len(l.unsettled) >= maxEntries { // There is no room to track the attempt, so count it at once.
 		l.record(login{a, now})
 		return
 	}
@@ -111,7 +111,7 @@ func (l *Log) End(connection uint64, c Client, failure *Failure, now time.Time) 
 	defer l.mu.Unlock()
 	entry, isUnsettled := l.unsettled[connection]
 	if !isUnsettled {
-		l.noteServed(c) // It may have logged in at the previous process.
+		l.noteServed(c) // The client may have logged in before an upgrade, unseen by this Log.
 		return
 	}
 	delete(l.unsettled, connection)
@@ -147,7 +147,7 @@ func (l *Log) settle(now time.Time) {
 			continue
 		}
 		delete(l.unsettled, connection)
-		if entry.Failure == nil { // Begin has recorded a failure already.
+		if entry.Failure == nil { // Otherwise Begin has already recorded it.
 			l.record(entry)
 		}
 	}
@@ -208,7 +208,7 @@ func (l *Log) noteRecovery(entry login) {
 		case sharedAddress && f.Attempts > 1: // Other clients at the address may have caused the failures, so forget only half.
 			f.Attempts /= 2
 			l.failing[identity] = f
-		case failedAtOtherEndpoint: // That still counts against the other endpoint.
+		case failedAtOtherEndpoint: // Keep the failure, which still counts against the endpoint where it happened.
 			f.Elsewhere = true
 			l.failing[identity] = f
 		default:

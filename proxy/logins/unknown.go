@@ -14,10 +14,10 @@ const (
 	persistentAttempts = 3
 	persistentFor      = 15 * time.Second
 	persistentWithin   = 3 * time.Minute // The latest attempt must be younger than this. Common libraries pause for up to two minutes.
-	// minPersistent is how many unknown clients must keep trying before they count, if their failures have a [Doubt].
+	// Unknown clients whose failures may be harmless (see [Doubt]) count only if minPersistent of them keep trying.
 	minPersistent = 5
 
-	// While the fleet is missing, minCrowd unknown clients that appear within crowdWindow are a crowd.
+	// While half of the fleet is gone, minCrowd unknown clients that appear within crowdWindow are a crowd.
 	minCrowd    = 24
 	crowdWindow = 15 * time.Minute
 )
@@ -34,7 +34,8 @@ func (h *History) likelyDevices(all failures, now time.Time) (devices failures) 
 		case f.Failure.Doubt == NoDoubt:
 			unknown = append(unknown, f)
 		case f.isKnown():
-			// A scanner may share the address of a load balancer with devices, so count no more clients than connections were lost.
+			// Neighbours counts the clients served from this address. Behind a load balancer, a scanner shares that address with many
+			// devices. So limit the count to the connections that were really lost.
 			limited := *f
 			limited.Neighbours = min(f.Neighbours, max(h.lost(), 1))
 			devices = append(devices, &limited)
@@ -67,8 +68,8 @@ func (h *History) likelyNewDevices(unknown failures, now time.Time) (devices fai
 	return devices
 }
 
-// isCrowd reports whether this many unknown clients count as devices. From maxMany on they always do, because thousands of clients evict
-// each other from the [Log], which then no longer knows who was served or keeps trying.
+// isCrowd reports whether this many unknown clients count as devices. maxMany or more always do. So many clients overflow the [Log], which
+// then cannot tell who was served or keeps trying.
 func (h *History) isCrowd(unknownClients int) bool {
 	if h.isMissingFleet() {
 		return unknownClients >= minCrowd
@@ -79,8 +80,8 @@ func (h *History) isCrowd(unknownClients int) bool {
 // isKnown reports whether the client's name or address has been served.
 func (f *Failing) isKnown() bool { return f.WasServed || f.Neighbours > 0 }
 
-// looksComplete reports whether a connection that the endpoint closed right after its response ([MayBeComplete]) counts as a normal end.
-// It is a failure only if the client is known, and the number of lost connections shows that clients used to stay connected.
+// looksComplete reports whether f is probably no failure: in some protocols, the endpoint normally closes right after its response. Such a
+// close is a failure only if the client is known and clients used to stay connected. lost is how many connections the fleet has lost.
 func (f *Failing) looksComplete(lost int) bool {
 	usedToStay := lost >= minFleet && f.isKnown()
 	return f.Failure.Doubt == MayBeComplete && !usedToStay
