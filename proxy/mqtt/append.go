@@ -13,8 +13,8 @@ func AppendConnack(dst []byte, level, code byte) []byte {
 	return append(dst, connackType, 2, 0, returnServerUnavailable)
 }
 
-// AppendConnack appends the CONNACK that refuses the client's unknown protocol level. A level below 5 gets the format of MQTT 3.1.1
-// (MQTT-3.1.2-2), and a higher level gets that of MQTT 5.0 (section 3.1.2.2).
+// AppendConnack appends the CONNACK that refuses the client's unknown protocol level. A level above 5 gets the format of MQTT 5.0
+// (section 3.1.2.2), and any other level gets the format of MQTT 3.1.1 (MQTT-3.1.2-2).
 func (e *LevelError) AppendConnack(dst []byte) []byte {
 	if e.Level <= Level5 {
 		return append(dst, connackType, 2, 0, returnUnacceptableVersion)

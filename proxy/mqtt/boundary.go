@@ -22,7 +22,7 @@ const (
 	beforeCode2
 	beforeCode1
 	lost                 // Packet boundaries are unknown from now on.
-	beforeDisconnectCode // It is saved as inBody, because older versions do not know it.
+	beforeDisconnectCode // The reason code of a DISCONNECT. It is saved as inBody, because older versions of mqedge lack this state.
 )
 
 // skip advances by n bytes without parsing them. If n exceeds skippable, the state becomes lost.

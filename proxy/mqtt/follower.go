@@ -29,8 +29,8 @@ type Follower struct {
 	fromClient, fromServer exchanges // by the sender of the message
 }
 
-// FromClient parses the next bytes from the client. It returns how many PUBLISH packets have the end of their fixed header in p. ok is
-// false if the stream cannot be followed any more.
+// FromClient parses the next bytes from the client, and returns the number of new PUBLISH packets. A packet counts as soon as its fixed
+// header is complete. ok is false if the stream cannot be followed any more.
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) {
 	return f.client.follow(p, &f.fromClient, &f.fromServer)
 }
@@ -74,7 +74,7 @@ func (f *Follower) QoS2Open() bool {
 // publishes. other has the exchanges of the messages that it acknowledges.
 func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok bool) {
 	for b.state != lost {
-		if b.state >= beforeCode3 { // A reason code is due.
+		if b.state >= beforeCode3 { // The parser is in a PUBREC or DISCONNECT, before its reason code.
 			if p = b.readReasonCode(p, other); len(p) == 0 {
 				break
 			}
@@ -117,7 +117,7 @@ func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok boo
 	return messages, b.state != lost
 }
 
-// readReasonCode reads up to the reason code of a DISCONNECT or a PUBREC, and returns the rest of p.
+// readReasonCode reads up to the reason code, and returns the rest of p.
 func (b *boundary) readReasonCode(p []byte, other *exchanges) []byte {
 	if b.state != beforeDisconnectCode {
 		return b.readPubrecCode(p, other)

@@ -1,7 +1,7 @@
 package mqtt
 
-// SavedFollower is the state of a [Follower] in the handover of an upgrade. The other process may have an older or newer version, so
-// fields are only added, and keep their meaning.
+// SavedFollower is the state of a [Follower], which tracks the packets of a connection. In an upgrade, mqedge passes it to the next
+// process, which may be an older or a newer release. So fields may be added, but never removed or given another meaning.
 type SavedFollower struct {
 	Client, Server         SavedStream    // packets from the client and from the server
 	FromClient, FromServer SavedExchanges // by the sender of the message
@@ -16,9 +16,9 @@ type SavedStream struct {
 
 // SavedExchanges counts the unfinished QoS 2 exchanges of the messages from one side.
 type SavedExchanges struct {
-	Open       uint16
-	Unreleased uint8 // PUBRECs without a PUBREL yet
-	Fresh      bool  // a PUBLISH without DUP was seen
+	Open       uint16 // all unfinished exchanges
+	Unreleased uint8  // PUBRECs without a PUBREL yet
+	Fresh      bool   // a PUBLISH without DUP was seen
 }
 
 // Save returns the state of f.
@@ -40,7 +40,7 @@ func RestoreFollower(s SavedFollower) *Follower {
 }
 
 func (b *boundary) save() SavedStream {
-	if b.state == beforeDisconnectCode {
+	if b.state == beforeDisconnectCode { // Older releases do not know this state.
 		return SavedStream{uint8(inBody), b.first, b.left}
 	}
 	return SavedStream{uint8(b.state), b.first, b.left}
