@@ -21,8 +21,8 @@ var (
 // tries all ports of the range, some 30,000.
 const failedPause = time.Second
 
-// Set holds the source addresses of an upstream, and counts the ports that each of them uses for each endpoint. Its methods, and those of
-// [Use], may be called concurrently.
+// Set spreads an upstream's connections over several source addresses, so that they do not run out of ports. It counts the ports that each
+// source address uses for each endpoint. Its methods, and those of [Use], may be called concurrently.
 type Set struct {
 	mu        sync.Mutex
 	sources   []netip.Addr
@@ -119,7 +119,7 @@ func (s *Set) Take(to netip.AddrPort, now time.Time) (Use, error) {
 	return Use{}, ErrNone
 }
 
-// endpoint returns the entry for an address, and creates it if necessary. s.mu is held.
+// endpoint finds or creates the entry for an address. s.mu is held.
 func (s *Set) endpoint(to netip.AddrPort) *endpoint {
 	e := s.endpoints[to]
 	if e == nil {
@@ -174,7 +174,7 @@ func (u *Use) Release() {
 	u.pair = nil
 }
 
-// Failed is like Release, after the kernel has found no port or address. Take then skips this source for this endpoint for a second.
+// Failed replaces Release if the kernel had no free port, or lacks the address. Take then skips this source for this endpoint for a second.
 func (u *Use) Failed(err error, now time.Time) {
 	if u.pair == nil {
 		return
