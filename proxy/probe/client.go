@@ -37,7 +37,7 @@ type Login struct {
 	Topics                       []string // The client subscribes to them.
 	Gate                         *Gate    // It stops further logins at a host after one has failed. It may be nil.
 
-	// Only SurvivesTakeover and TrySubscription ask for more than a clean session.
+	// These request a persistent session. Only SurvivesTakeover and TrySubscription set them.
 	resume        bool
 	sessionExpiry uint32
 }
@@ -101,7 +101,7 @@ func (l Login) open(c *conn, addr string) (*Client, error) {
 		return nil, err
 	}
 	client, err := l.logIn(c, stream)
-	leave(err) // A login without a response counts too, because it may still fail.
+	leave(err) // The gate also treats a missing response as a failed login, because the endpoint may yet refuse it.
 	return client, err
 }
 
@@ -152,7 +152,7 @@ func (c *Client) subscribeAndWait(topics []string) error {
 	return nil
 }
 
-// subscriptions returns one packet for each topic, so that no number of topics exceeds the broker's maximum size of a packet.
+// subscriptions returns one SUBSCRIBE for each topic. A single packet for all topics could exceed the broker's maximum packet size.
 func (c *Client) subscriptions(topics []string) (packets []byte) {
 	for _, topic := range topics {
 		c.packetID = max(c.packetID+1, 1)

@@ -95,13 +95,14 @@ func (c *conn) setTimeout(d time.Duration) bool {
 	return true
 }
 
-// unknownV1 is the PROXY v1 header that tells the endpoint to use the connection's own addresses. It has the maximum length (section 2.1
-// of the specification). An MQTT listener that expects no header takes "PR" for the start of a packet of 84 bytes, and closes only when all
-// of them have arrived. A header with real addresses would be too short for that.
+// unknownV1 is the PROXY v1 header that tells the endpoint to use the connection's own addresses (section 2.1 of the specification).
+//
+// It has the maximum length, so that a probe fails quickly at an MQTT listener that expects no header. Such a listener reads "PR" as the
+// start of a packet of 84 bytes, and closes the connection only after all 84. A header with real addresses would leave it waiting.
 const unknownV1 = "PROXY UNKNOWN ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff 65535 65535\r\n"
 
-// proxyHeader returns the PROXY header, which is empty for version 0. In version 2 it is that of a client, with the addresses of this
-// connection. The command LOCAL is meant for health checks, but the default listener of EMQX 6.3.0 closes the connection for it.
+// proxyHeader returns the PROXY header, or nil if the dialler sends none. A version 2 header presents the probe as an ordinary client, with
+// the addresses of this connection. The command LOCAL is meant for health checks, but the default listener of EMQX 6.3.0 rejects it.
 func (c *conn) proxyHeader() []byte {
 	version := c.dialer.Proxy
 	switch version {

@@ -59,7 +59,8 @@ func (e *EMQX) probe(ctx context.Context, addr string) error {
 	return err
 }
 
-// Inherit copies from the prober that e replaces which nodes lack availability_check, so that they do not log another warning about it.
+// Inherit copies the list of nodes without availability_check from the prober that e replaces. Asking such a node again would make it log
+// another warning.
 func (e *EMQX) Inherit(previous *EMQX) {
 	previous.mu.Lock()
 	statusOnly := maps.Clone(previous.statusOnly)

@@ -8,10 +8,10 @@ import (
 	"sync"
 )
 
-// ErrSpared is part of the error for a login that a [Gate] has not let through.
+// ErrSpared means that a [Gate] has skipped a login, because an earlier login at the same host has failed. Test for it with errors.Is.
 var ErrSpared = errors.New("no further login is tried at this host")
 
-// Gate limits probes to one failed login for each host, because brokers and tools such as fail2ban ban an address after a few. It
+// Gate limits probes to one failed login for each host, because a broker or fail2ban may ban our address after a few failures. It
 // serialises the logins at a host, and allows none after a failure. Hosts are identified by IP address, not by name.
 //
 // The zero value is ready to use, and nil lets everything through. It is safe for concurrent use.

@@ -9,6 +9,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
+// This file finds out whether a broker speaks MQTT 5.0 or only 3.1.1.
+
 const (
 	// level311TTL is how long an endpoint that has needed MQTT 3.1.1 is probed only with that version. Old brokers log 5.0 as an error.
 	level311TTL = 10 * time.Minute
@@ -19,8 +21,9 @@ const (
 
 // negotiate probes with MQTT 5.0, falls back to 3.1.1 if the endpoint does not seem to speak 5.0, and caches the level that works.
 //
-// An EMQX at its connection limit closes connections just as an old broker does, so 3.1.1 may be cached by mistake. But 3.1.1 has only one
-// return code for a busy, an evacuating and a failing node. So after a failure with the cached 3.1.1, the probe tries 5.0 again.
+// 3.1.1 may be cached by mistake, because an EMQX at its connection limit closes connections just as an old broker does. The mistake
+// matters when a probe fails: only 5.0 has separate codes for a busy, an evacuating and a failing node. So after a failure with the cached
+// 3.1.1, the probe tries 5.0 again.
 func (m MQTT) negotiate(ctx context.Context, addr string) attempt {
 	if m.Level != 0 {
 		return m.try(ctx, addr, m.Level)

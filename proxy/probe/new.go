@@ -18,8 +18,10 @@ type Options struct {
 	Replaces balancer.Prober // The new prober keeps what this one has learned. It may be nil.
 }
 
-// New returns the prober for a health check. If an HTTP or gRPC check has its own port, it reaches another server than clients do, and so
-// sends no PROXY header. The HTTP check then uses no TLS either. EMQX's dashboard speaks plain HTTP, whatever the other listeners do.
+// New returns the prober for a health check.
+//
+// An http or grpc check with its own port reaches a different server than clients do. It therefore sends no PROXY header, and an http check
+// also uses no TLS. An emqx check never uses either, because it calls EMQX's dashboard, which speaks plain HTTP.
 func New(o Options) balancer.Prober {
 	d := o.Dialer
 	switch o.Type {

@@ -21,7 +21,7 @@ func (m MQTT) KeepsNoSessions(ctx context.Context, addr string) bool {
 	var response connack
 	m.Level, m.SkipPing = mqtt.Level5, true
 	for range 2 {
-		if _, err := m.exchange(ctx, addr, packet, &response); err != nil || !response.accepted() { // A refused password is no error.
+		if _, err := m.exchange(ctx, addr, packet, &response); err != nil || !response.accepted() { // A refused password leaves err nil.
 			return false
 		}
 	}
@@ -46,8 +46,8 @@ func (l Login) SurvivesTakeover(ctx context.Context, from, to string, expiry uin
 	return second.sessionPresent, nil
 }
 
-// ErrNoSharing is the error of [Login.TrySubscription] if the broker does not support shared subscriptions for such a session. A refusal by
-// an ACL has another SUBACK code.
+// ErrNoSharing is the error of [Login.TrySubscription] if the broker does not support shared subscriptions for a session with that expiry.
+// A refusal by an ACL has another SUBACK code.
 const ErrNoSharing = subscriptionRefused(0x9e)
 
 // TrySubscription logs in, subscribes to filter and disconnects. expiry is the session expiry in seconds. The context must have a deadline.
