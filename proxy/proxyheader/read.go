@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	maxHeaderV1 = 107  // section 2.1
+	maxHeaderV1 = 107  // section 2.1 of the PROXY protocol specification
 	maxHeaderV2 = 4096 // the length field permits 64 KiB; addresses and known TLVs need much less
 )
 
@@ -40,8 +40,8 @@ func Read(r io.Reader) (Header, []byte, error) {
 // ErrUnexpected describes a PROXY header from a peer that the listener does not expect to send one.
 var ErrUnexpected = errors.New("it looks like a PROXY protocol header from a peer that is not in proxy_protocol.trust")
 
-// Resembles reports whether b begins with a header's signature, or is at least five bytes of one. crypto/tls reports only five bytes of a
-// stream that is not TLS.
+// Resembles reports whether b looks like the start of a PROXY header. Five matching bytes are enough, because callers may have no more:
+// crypto/tls reports only the first five bytes of a stream that is not TLS.
 func Resembles(b []byte) bool {
 	begins, known := Begins(b)
 	return begins || !known && len(b) >= 5

@@ -9,8 +9,8 @@ import (
 	"github.com/pires/go-proxyproto/tlvparse"
 )
 
-// TLS is what a PROXY v2 header says about the client's TLS connection, in the extensions (TLVs) of section 2.2.1 that EMQX understands:
-// ALPN, AUTHORITY (the server name) and SSL.
+// TLS is what a PROXY v2 header says about the client's TLS connection, in the extensions (TLVs) that EMQX understands: ALPN, AUTHORITY
+// (the server name) and SSL. Section numbers refer to HAProxy's specification of the PROXY protocol.
 type TLS struct {
 	ALPN, ServerName string
 	Version          string // as OpenSSL names it; "" unless the client is known to use TLS
