@@ -10,8 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// probeAfter is how long an endpoint may take to answer CONNECT before it is probed. It may only be waiting for a
-// database or a hook server.
+// probeAfter is how long an endpoint may take to answer CONNECT before its health is probed. The delay alone is no failure, because a
+// healthy broker may be waiting for a database or a hook server.
 const probeAfter = 3 * time.Second
 
 // Response is what an endpoint has sent after CONNECT.
@@ -30,7 +30,7 @@ type attempt struct {
 	login        *Login
 	connect      []byte        // The CONNECT that the endpoint gets.
 	level        byte          // The protocol level in connect.
-	connectTime  time.Duration // How long it took to connect and send CONNECT, or to fail at that, without holdTime.
+	connectTime  time.Duration // The time spent on connecting and sending CONNECT, excluding holdTime.
 	holdTime     time.Duration // How long a live move waited in [Takeover].Hold.
 	connectSent  bool          // The endpoint may have received CONNECT.
 	sent         int           // In bytes.
@@ -67,9 +67,10 @@ func (l *Login) awaitConnack() (Response, error) {
 	return Response{}, closedEarly(err)
 }
 
-// judgeConnack returns a CONNACK that the client is to get, or an error if the attempt has failed. A live move fails unless the endpoint
-// accepts the client and has found its session. Any other login fails only at a retryable refusal, such as "server busy", and only if
-// another endpoint may be tried.
+// judgeConnack returns r if the CONNACK is final, or an error if this attempt has failed.
+//
+// When a connected client moves to another node (a live move), the node must accept the client and have its session. In an ordinary login,
+// even a refusal is final, unless it is temporary, such as "server busy", and another endpoint may be tried.
 func (l *Login) judgeConnack(r Response) (Response, error) {
 	a := &l.current
 	liveMove := l.Takeover != nil

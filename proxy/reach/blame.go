@@ -10,15 +10,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// suspect is an endpoint that received CONNECT, or the request for a WebSocket, and did not serve the client. Either of them may be at
-// fault, so the [Login] keeps the lease until it knows whether another endpoint accepts the client.
+// This file decides whether a failed login counts against the endpoint's health. A bad client must not get a working endpoint ejected.
+// The verdict is reported by ending the lease, which is the pool's reservation of one connection.
+
+// suspect is an endpoint that received CONNECT, or a WebSocket request, and did not serve the client. The endpoint or the client may be
+// at fault, so the [Login] keeps the lease until it knows whether another endpoint accepts the client.
 type suspect struct {
 	lease  balancer.Lease
 	client balancer.Key
 	err    error
 	waited time.Duration // Until the response or the error.
-	// clusterStalled means that the next endpoint was not serving anybody either, so the suspect may be innocent. A single hung node keeps
-	// a whole EMQX cluster from accepting clients: the other nodes refuse them after 15 s, or answer only when it runs again.
+	// clusterStalled means that the next endpoint was not serving anybody either, so the suspect may be innocent. One hung node can stall
+	// a whole EMQX cluster: the other nodes refuse clients after 15 s, or answer only when the hung node runs again.
 	clusterStalled bool
 }
 
@@ -57,8 +60,8 @@ func (l *Login) blameOrDefer(err error, lasted time.Duration) {
 	a.lease = balancer.Lease{}
 }
 
-// refusedClient returns the key under which the pool counts a client's repeated failures only once. That is the client id if the endpoint
-// has been sent it in CONNECT, and otherwise the IP address. Browsers make up a new id for each attempt, and would count as many clients.
+// refusedClient identifies the client to the pool, which counts repeated failures of one client only once. The key is the client id if
+// CONNECT was sent, and otherwise the IP address. A browser invents a new id for each attempt, so its ids would look like many clients.
 func (l *Login) refusedClient() balancer.Key {
 	if l.ClientKey != 0 && l.current.connectSent {
 		return l.ClientKey
@@ -98,8 +101,8 @@ func hasAnswered(err error) bool {
 	return refused || notUpgraded || err == errNoSession
 }
 
-// outcomeOf returns the outcome of a failed attempt whose endpoint does not become a suspect. It does not count against an endpoint that
-// has answered, or that is already ejected.
+// outcomeOf returns the outcome of a failed attempt whose endpoint does not become a suspect. If the endpoint has answered or is already
+// ejected, the outcome is Broken, which does not affect its health.
 func outcomeOf(err error) balancer.Outcome {
 	if err == errEjected || hasAnswered(err) {
 		return balancer.Broken

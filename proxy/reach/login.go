@@ -65,8 +65,8 @@ type Login struct {
 	Header   []byte // The PROXY header, if any. Run may append to it, to send it in one write with the next bytes.
 
 	Timeout     time.Duration // How long each endpoint may take to respond. It also limits retries; see retryGrace.
-	MaxTimeout  time.Duration // Timeout is extended up to this while no other endpoint would be faster.
-	OneEndpoint bool          // No other endpoint is tried after one that has been sent anything.
+	MaxTimeout  time.Duration // Replaces Timeout while no other endpoint would respond faster.
+	OneEndpoint bool          // Once any bytes were sent to an endpoint, no other is tried.
 
 	Upgrade       Upgrade        // nil without WebSocket
 	From          netip.AddrPort // The client's address.
@@ -88,9 +88,9 @@ type Login struct {
 	attemptBegan   time.Time
 	suspects       []suspect // Failed attempts for which the blame is not decided yet.
 	failed         []accesslog.Attempt
-	authenticating bool // The client has got an AUTH packet, so no other endpoint can serve it.
+	authenticating bool // The client has received an AUTH packet, so no other endpoint can serve it.
 
-	// The dialler of the current attempt, and its watch. As local variables they would be allocated for every connection.
+	// Only logIn uses these. They are fields because local variables would be allocated for every connection.
 	watched dial.Dialer
 	watch   balancer.Watch
 }
@@ -102,7 +102,7 @@ type Endpoint struct {
 	Source      ports.Use
 	ConnectTime time.Duration
 	Sent        int    // The number of bytes that the endpoint has been sent.
-	Unread      []byte // What has followed the response to the Upgrade. It is empty if there was a CONNECT.
+	Unread      []byte // Bytes that were read beyond the WebSocket handshake. It is empty if there was a CONNECT.
 }
 
 // Release releases the source port and the lease of a closed connection, without affecting the endpoint's health.
@@ -201,7 +201,7 @@ func (l *Login) Frame(packet []byte) []byte {
 }
 
 // logIn connects to the endpoint of the current attempt, and waits for the response to a CONNECT, if there is one. After an error the
-// connection is closed, except after errNoSession: the caller has to log out then.
+// connection is closed. The exception is errNoSession, after which the caller must still log out.
 func (l *Login) logIn(connect []byte, level byte) (Response, error) {
 	a := &l.current
 	addr := l.address()
@@ -270,7 +270,7 @@ func (l *Login) connect(d *dial.Dialer, addr string) error {
 	return nil
 }
 
-// isConnectStale reports whether there is a CONNECT whose client has given up. That is checked only once it has waited for [StaleAfter].
+// isConnectStale reports whether the CONNECT must not be sent because its client has given up; see [StaleAfter].
 func (l *Login) isConnectStale() bool {
 	if len(l.current.connect) == 0 {
 		return false

@@ -10,8 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// Takeover is the live move for which a [Login] runs: the client stays connected to mqedge, while its CONNECT is sent to another node to
-// take its session over. An endpoint that does not find the session has failed. Package livemove implements this interface.
+// Takeover connects a [Login] to a live move. In a live move, the client stays connected to mqedge, while mqedge sends its CONNECT to
+// another node to take the session over. The attempt fails if that node does not find the session. Package livemove implements Takeover.
 type Takeover interface {
 	// Hold is called before each CONNECT. It waits until the client's packets are held back, so that the session may be taken over. If it
 	// returns false, the search ends.
@@ -55,7 +55,7 @@ func (l *Login) undoEmptyLogin(r Response) error {
 		discarded = l.discard(a.lease)
 	}
 	l.Takeover.Failed(takeover.SessionMissing, a.lease.Addr(), !discarded)
-	if !l.Takeover.Hold() { // The session may really have ended meanwhile, so do not blame the endpoint.
+	if !l.Takeover.Hold() { // The move is over. The session may really have ended, so do not blame the endpoint.
 		return ErrCanceled
 	}
 	return errNoSession
@@ -111,7 +111,7 @@ func (l *Login) discard(lease balancer.Lease) bool {
 }
 
 // PublishWill makes the broker publish the will of a client that was lost during a live move. It logs in at the endpoint of a lease that
-// the caller holds, and closes without DISCONNECT. resumes says whether the client asks for its session when it connects.
+// the caller holds, and closes without DISCONNECT. resumes is true if the client itself connects without Clean Start.
 func (l *Login) PublishWill(lease balancer.Lease, resumes bool) {
 	extra, r, accepted := l.extraLogin(lease, l.Connect)
 	if !accepted {

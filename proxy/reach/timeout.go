@@ -4,8 +4,9 @@ import "time"
 
 // keepsWaiting is called every few seconds while the current endpoint has not responded to CONNECT. It reports whether to go on waiting.
 //
-// After [Login].Timeout, the wait is extended up to MaxTimeout as long as no other endpoint would be faster. Starting again elsewhere would
-// only lose the progress of this login, and add to the load on whatever slows all endpoints, such as an authentication database.
+// The wait normally ends after [Login].Timeout. But all endpoints may be slow, for example because they share an authentication database.
+// Starting again elsewhere would then only lose this login's progress and add load. So the wait is extended, up to MaxTimeout, unless a
+// faster endpoint can still be tried.
 func (l *Login) keepsWaiting() bool {
 	a := &l.current
 	waited := time.Since(a.waitingSince)
@@ -13,7 +14,7 @@ func (l *Login) keepsWaiting() bool {
 		return true
 	}
 	if waited >= l.MaxTimeout {
-		l.extension = 0 // Count the whole wait in isTooLateForAnother, or the client would wait as long again at another slow endpoint.
+		l.extension = 0 // Now the whole wait counts in isTooLateForAnother, so that the client does not repeat it at another endpoint.
 		return false
 	}
 	l.extension = waited - l.Timeout

@@ -10,12 +10,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
+// mqedge can translate an MQTT 3 client to MQTT 5, which allows moving the client to another node later without a disconnect (a live move).
+// Not every endpoint accepts the translated CONNECT, so this file falls back to the client's original CONNECT.
+
 // logoutTimeout is how long an endpoint may take to close after a DISCONNECT.
 const logoutTimeout = time.Second
 
-// try logs in at the endpoint of the current attempt. An MQTT 3 client may have a CONNECT that is translated to MQTT 5, so that it can
-// move live later. That CONNECT is sent first, unless the endpoint is known not to support it. If the translation may have caused a
-// failure, try repeats the login with the client's own CONNECT.
+// try logs in at the endpoint of the current attempt. It prefers the translated CONNECT, unless the endpoint is known not to support it. If
+// the translation may have caused a failure, try repeats the login with the client's own CONNECT.
 func (l *Login) try() (Response, error) {
 	a := &l.current
 	if l.Takeover != nil {
@@ -57,14 +59,14 @@ func (l *Login) mayBeDueToTranslation(r Response, err error) bool {
 		// The endpoint has rejected the packet itself, but may accept the original.
 		return translate.RefusesPacket(r.ReasonCode)
 	}
-	// Some brokers close the connection for a version that they do not know. But EMQX also closes it while it boots or is full, so do not
-	// add a second connection to the load of an endpoint that is known to speak MQTT 5.
+	// Some brokers close the connection if they do not know the MQTT version. But EMQX also closes it while booting or full. If the endpoint
+	// is known to speak MQTT 5, a second login would therefore only add to its load.
 	speaksLevel5 := l.current.lease.Translation() == balancer.Translated
 	return errors.Is(err, errClosed) && !speaksLevel5
 }
 
-// fallBack logs in at the same endpoint with the client's own CONNECT. It turns translation off for later clients only if the endpoint has
-// explicitly ruled it out. A close or an unspecific refusal may have any cause, and clients that are not translated cannot move live.
+// fallBack logs in at the same endpoint with the client's own CONNECT. Turning translation off would cost later clients their live moves,
+// so fallBack does that only if the endpoint has explicitly ruled translation out. A close or an unspecific refusal may have any cause.
 func (l *Login) fallBack(ruledOut bool) (Response, error) {
 	a := &l.current
 	*a = attempt{lease: a.lease, login: l}
@@ -77,8 +79,8 @@ func (l *Login) fallBack(ruledOut bool) (Response, error) {
 	return r, err
 }
 
-// logOut ends a login with DISCONNECT, so that no will is published. With MQTT 5 it also ends a session that this login has created, or the
-// next login would be told that its session is present.
+// logOut ends a login with DISCONNECT, so that no will is published. With MQTT 5 it also ends a session that this login has created.
+// Otherwise the next login would get Session Present.
 func (l *Login) logOut(r Response) {
 	a := &l.current
 	defer a.conn.Close()
