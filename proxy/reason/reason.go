@@ -52,7 +52,7 @@ const (
 	Shutdown        = "shutdown"            // The mqedge process is shutting down.
 	EndpointDrained = "endpoint_drained"    // The client's endpoint is being drained.
 	EndpointDown    = "endpoint_down"       // The client's endpoint fails its health check.
-	OutsideCluster  = "outside_cluster"     // The client's node fails the delivery check.
+	OutsideCluster  = "outside_cluster"     // The client's node no longer exchanges messages with its cluster.
 	Rebalanced      = "rebalanced"          // The client's endpoint had more than its share of the connections.
 	Rerouted        = "rerouted"            // A route's share has changed, so the client belongs to a different upstream now.
 )
