@@ -19,8 +19,8 @@ const (
 )
 
 // Address is a client address that has made many short connections in a row, each with a new client id or none. That suggests one device
-// that makes up its ids. But many devices behind a NAT that each connect rarely look the same, so an address is only listed in a [Report],
-// and never counts in [Tracker.Active].
+// that makes up its ids. It could also be a NAT with many devices that seldom connect. So an address is only listed in a [Report], and
+// never counts in [Tracker.Active].
 type Address struct {
 	Origin           // taken from one of the connections
 	Count  uint64    `json:"count"`      // such connections since First

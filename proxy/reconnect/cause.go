@@ -8,8 +8,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// Diagnose sets the diagnosis of a client's history if r shows that several devices share the client id, unless there is a diagnosis
-// already. Package device cannot recognise takeovers itself, because in MQTT 3 the broker closes the connection without a reason.
+// Diagnose sets history.Diagnosis, if it is empty and r shows that several devices share the client id. Such devices keep taking over each
+// other's session. Package device cannot detect that itself, because in MQTT 3 the broker closes the connection without a reason.
 func (r Report) Diagnose(history *device.Report) {
 	for _, c := range r.Clients {
 		if c.Pattern == SharedID && history.Diagnosis == "" && c.explainsMostEnds(history.Events) {
@@ -18,8 +18,8 @@ func (r Report) Diagnose(history *device.Report) {
 	}
 }
 
-// explainsMostEnds reports whether most of the ended connections in events may be takeovers that c has counted. The check is needed because
-// a client id stays in the report for the [Retention], and its later connections may have ended for other reasons.
+// explainsMostEnds reports whether most of the ended connections in events look like takeovers: the broker ended them, no later than
+// c.Time. A client id stays in the report for the [Retention], so its newer connections may have ended for other reasons.
 func (c *Client) explainsMostEnds(events []device.Event) bool {
 	var ends, possibleTakeovers int
 	for _, e := range events {

@@ -2,9 +2,11 @@ package reconnect
 
 import "time"
 
+// A [Tracker] finds the clients that reconnect too often. A detailed [Record] of every client would take too much memory, so each client
+// first gets only a small counter.
+
 const (
-	// maxCount is the value at which a counter is full, so that the next connection creates a [Record]. A device that connects once a
-	// minute never fills its counter.
+	// At maxCount a counter is full, and the next connection creates a Record. A device that connects once a minute never fills its counter.
 	maxCount = 6
 
 	countBits = 3
@@ -24,11 +26,10 @@ type counter struct {
 // reconnect storm in which every device connects twice would leave no space for a new client id.
 type bucket [bucketSize]counter
 
-// counters is a hash table of limited size that cheaply counts recent connections. It is the first stage of a [Tracker]'s shard: only a key
-// whose counter is full gets a detailed record. The zero value is empty.
+// counters is a hash table of limited size with the counters of one shard of a Tracker. The zero value is empty.
 //
-// Buckets are allocated on first use. In a table of the full size, a few thousand client ids would be scattered over all its pages, and
-// each page would cost memory and two page faults: one for the first read, and one for the first write.
+// Buckets are allocated on first use. In a preallocated table, a few thousand client ids would touch every page, and each page would cost
+// memory and two page faults.
 type counters struct {
 	positions [bucketsPerShard]uint16 // For each bucket, its index in used plus one, or 0 if it was never used.
 	used      []bucket

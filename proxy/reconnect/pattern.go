@@ -11,7 +11,7 @@ type Pattern string
 const (
 	SharedID       Pattern = "shared_id"        // New connections displace the open ones, and come from several devices in turn.
 	Takeover       Pattern = "takeover"         // New connections displace the open ones, but nothing shows that there are two devices.
-	ClosedByBroker Pattern = "closed_by_broker" // The broker ends the connections, although this edge has no newer one.
+	ClosedByBroker Pattern = "closed_by_broker" // The broker ends the connections, but not for a newer one through this mqedge.
 	ClosedByClient Pattern = "closed_by_client" // The client ends the connections, or falls silent.
 )
 
@@ -50,7 +50,7 @@ func originsAlternate(all []Connection) bool {
 }
 
 // alternates reports whether a property returns to an earlier value at least twice, as in A B A B. One device that gets a new address for
-// every connection (A B C D) does not do that, nor does one that uses another network for a while (A B B A).
+// every connection (A B C D) does not do that, nor does a device that uses another network for a while (A B B A).
 func alternates(all []Connection, property func(Origin) any) bool {
 	var values []any
 	for _, c := range all {

@@ -37,8 +37,8 @@ type Connection struct {
 	device.Loss
 }
 
-// Record has the latest connections of a client id in one upstream. The [Tracker] creates it once the id has reconnected several times.
-// Its JSON is part of the handover state, so fields keep their meaning.
+// Record has the latest connections of a client id that keeps reconnecting to one upstream. The [Tracker] only counts an id's first few
+// connections, and then creates the record. An upgrade passes its JSON to the next process, so do not change the meaning of a field.
 type Record struct {
 	Key      uint64       `json:"key"` // the hash of the client id and the upstream
 	Upstream string       `json:"upstream"`
@@ -46,7 +46,7 @@ type Record struct {
 	First    time.Time    `json:"first"`    // when the first counted connection ended
 	Count    uint64       `json:"count"`    // connections since then
 	Recent   []Connection `json:"recent"`   // in the order of their ends; never empty
-	Reported time.Time    `json:"reported"` // when it last had Threshold ends within the Window; zero if never
+	Reported time.Time    `json:"reported"` // when Threshold connections had last ended within one Window; zero if never
 }
 
 // add appends a connection, and updates Reported if the latest Threshold connections have ended within the Window.

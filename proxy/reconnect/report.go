@@ -11,10 +11,11 @@ import (
 // Report lists the client ids that have reconnected unusually often within the [Retention].
 type Report struct {
 	Total      int      `json:"total"`      // the number of client ids that were found
-	Incomplete bool     `json:"incomplete"` // Within the Window, more client ids reconnected often than the tracker has records.
+	Incomplete bool     `json:"incomplete"` // Ids may be missing, because the tracker ran out of records within the [Window].
 	Clients    []Client `json:"clients"`    // active ones first, then by pattern and by count; never nil
 
-	// Addresses have made many short connections with changing ids. The highest count is first. A report for one client id has none.
+	// Addresses lists the IP addresses that have made many short connections with changing client ids, the highest count first. It is empty
+	// in a report for one client id.
 	Addresses      []Address `json:"addresses,omitempty"`
 	TotalAddresses int       `json:"total_addresses,omitempty"`
 }
@@ -55,7 +56,7 @@ func (t *Tracker) Report(clientID string, now time.Time) Report {
 	var found []Record
 	lastOverflow := t.each(func(r *Record) {
 		if r.isListed(now) && (clientID == "" || truncateID(clientID) == string(r.ID)) {
-			found = append(found, r.clone()) // The analysis must not keep an event loop waiting for the lock.
+			found = append(found, r.clone()) // Analyse a copy later, because this callback runs under a lock that the event loops need.
 		}
 	})
 	report := Report{Total: len(found), Incomplete: now.Sub(lastOverflow) < Window, Clients: make([]Client, len(found))}

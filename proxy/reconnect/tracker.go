@@ -37,8 +37,10 @@ type shard struct {
 }
 
 // Ended counts a connection that has ended, unless it lasted for a whole Window. The same client id in two upstreams is two clients,
-// because they may be different clusters. Ended does not block, keeps no reference to its arguments except for upstream, Listener, Version
-// and Node, and allocates only while its counters grow and for frequent reconnects.
+// because the upstreams may be different clusters.
+//
+// Ended does not block, and allocates only while its counters grow and for frequent reconnects. Of its arguments, it keeps references only
+// to upstream, c.Listener, c.Version and c.Node.
 func (t *Tracker) Ended(upstream, clientID string, c Connection) {
 	if c.End.Sub(c.Start) >= Window {
 		return
@@ -47,7 +49,7 @@ func (t *Tracker) Ended(upstream, clientID string, c Connection) {
 	if clientID != "" {
 		earlier = t.countID(upstream, clientID, c)
 	}
-	if earlier < maxCount { // An id in a reconnect loop is reported by itself, and must not affect its address.
+	if earlier < maxCount { // Connections are also counted by address, except those of an id that is already known to loop.
 		hasNewID := earlier == 0
 		t.addresses.add(&c, hasNewID)
 	}
@@ -159,8 +161,10 @@ func (s *shard) find(key uint64) int {
 }
 
 // indexForNew returns the index for a new record, or -1 if all records are in use. A record in use is normally not evicted, because if
-// records evicted each other, none would reach the Threshold. But if the broker has ended the new client's connection (byBroker), as in a
-// takeover, it may evict a record in which the broker has ended none. So many devices in a crash loop cannot hide a shared id.
+// records evicted each other, none would reach the Threshold.
+//
+// The exception is a client that the broker has disconnected (byBroker), as happens when two devices share an id. It may evict a record
+// without such disconnects. Otherwise devices in a crash loop could fill all records, and the shared id would go unreported.
 func (s *shard) indexForNew(now time.Time, byBroker bool) int {
 	idle := -1
 	for i, r := range s.records {
