@@ -74,11 +74,10 @@ func (e *Entry) truncate() {
 	e.setDetails(e)
 }
 
-// setDetails copies from latest the fields that may differ between a client's attempts. It truncates and clones the texts that clients
-// control, but skips the clone if e has the same text already. [Entry.truncate] passes e itself, which forces the clones.
+// setDetails updates e with the details of the client's latest attempt. It truncates and clones the texts that clients control.
 func (e *Entry) setDetails(latest *Entry) {
 	set := func(field *string, text string) {
-		if e == latest || *field != text {
+		if e == latest || *field != text { // An unchanged text is a clone already, unless [Entry.truncate] passes a new entry.
 			*field = strings.Clone(text)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 
 // evictionQueue holds the entries of one [kind] of refusal, and decides which of them a full [History] drops. Normally that is the oldest.
 //
-// An address that has more than a quarter of the entries loses its own oldest entry instead. It may be a device that makes up a client id
-// for each attempt. The threshold is high because a fleet behind a NAT looks the same.
+// A device that makes up a client id for each attempt could push out all other entries. So if one address has more than a quarter of the
+// entries, its oldest entry is dropped instead. The threshold is high because many devices behind a NAT also share an address.
 type evictionQueue struct {
 	entries   list.List // of *queuedEntry, the latest last
 	byAddress map[netip.Addr]*addressQueue

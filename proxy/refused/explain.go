@@ -178,8 +178,8 @@ const (
 	RemedyNoEndpoint = "run mqedge status to see why"
 )
 
-// PointsToStatus reports whether a remedy only sends the operator to mqedge status. It compares texts, because an upgrade passes the remedy
-// for failing logins to the next process as text.
+// PointsToStatus reports whether a remedy only tells the operator to run `mqedge status`. It has to compare texts, because a remedy that
+// was handed over in an upgrade is known only by its text.
 func PointsToStatus(remedy string) bool {
 	return remedy == RemedySeeStatus || remedy == RemedyNoEndpoint
 }

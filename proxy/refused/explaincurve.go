@@ -34,8 +34,9 @@ func explainCurve(curve *certs.UnlistedCurve) Explanation {
 	return Explanation{fmt.Sprintf("the client cannot use the server's ECDSA %[1]s certificate: it supports P-256, but not %[1]s", curve.Name), remedyP256}
 }
 
-// withPossibleCurve adds a second possible cause to x: a curve in the server's chain that the ClientHello did not list. The client's alert
-// cannot decide between the causes. Mbed TLS sends "bad certificate" if it was built without the curve, but GnuTLS does for an unknown CA.
+// withPossibleCurve adds a second possible cause to x: the server's chain uses a curve that the ClientHello did not list. The client's
+// alert is ambiguous. For example, Mbed TLS sends "bad certificate" if it lacks the curve, and GnuTLS sends the same alert for an unknown
+// CA.
 func withPossibleCurve(x Explanation, curve *certs.UnlistedCurve) Explanation {
 	if curve == nil {
 		return x
@@ -44,8 +45,9 @@ func withPossibleCurve(x Explanation, curve *certs.UnlistedCurve) Explanation {
 	if curve.InCA {
 		whose, remedy = "a CA in the server's chain", remedyOtherCA
 	}
+	// The usual cause comes first, because many clients use curves that they do not list.
 	return Explanation{
 		fmt.Sprintf("%s; %s has an ECDSA %s key, and the client did not list that curve", x.What, whose, curve.Name),
-		x.Remedy + ". If the client lacks that curve, " + remedy, // The usual cause comes first, because many clients use curves that they do not list.
+		x.Remedy + ". If the client lacks that curve, " + remedy,
 	}
 }

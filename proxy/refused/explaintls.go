@@ -66,7 +66,7 @@ func explainRejection(x Explanation, f Facts) Explanation {
 	return withPossibleCurve(x, f.Curve)
 }
 
-// explainInvalidChain explains an event, such as a rejection by the client, by a certificate in the server's chain that has expired or is
+// explainInvalidChain blames an event, such as a rejection by the client, on a certificate in the server's chain that has expired or is
 // not valid yet.
 func explainInvalidChain(event string, invalid *certs.Expiry) Explanation {
 	_, message, remedy := invalid.Check(time.Now())
