@@ -17,7 +17,7 @@ type Acceptor struct {
 	relay        *Relay
 	ln           *net.TCPListener // nil with loops
 	loopListener *Conn            // nil without loops
-	storm        bool             // a reconnect storm: a whole batch was accepted without emptying the queue; only the loop uses it
+	storm        bool             // Connections arrive faster than they are accepted. Only the loop uses this field.
 
 	mu                 sync.Mutex
 	running            bool

@@ -10,12 +10,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How an [Acceptor] accepts in an event loop, as one of the loop's coroutines.
+// On Linux, an [Acceptor] accepts connections inside an event loop. It runs as a coroutine, which yields to the loop instead of blocking.
 
 // acceptBatch is how many connections are accepted before the other coroutines may run.
 const acceptBatch = 64
 
-// listenInLoop gives a duplicate of the listening socket to the first loop, which is also the first to get connections.
+// listenInLoop gives a duplicate of the listening socket to the first loop, which accepts the connections for all loops.
 func (r *Relay) listenInLoop(raw syscall.RawConn) (*Conn, error) {
 	fd, err := duplicate(raw)
 	if err != nil {
@@ -36,7 +36,8 @@ func fixedLocalAddress(fd int) *netip.AddrPort {
 	return &bound
 }
 
-// acceptInLoop implements [Acceptor.Accept]. After [Acceptor.Finish] it accepts at most one full queue, because clients may keep coming.
+// acceptInLoop implements [Acceptor.Accept]. After [Acceptor.Finish] it still accepts the connections in the kernel's queue. It stops
+// after as many as the queue can hold, because new clients could keep refilling it.
 func (a *Acceptor) acceptInLoop() (*Conn, error) {
 	s := &a.loopListener.socket
 	for {
@@ -59,7 +60,7 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			if closed {
 				return nil, err
 			}
-			continue // Closed during the wait for the budget. Finish may still allow accepts.
+			continue // The acceptor was closed while it waited for memory or files. After Finish, it still empties the queue.
 		}
 		fd, from, err := s.accept()
 		switch {
@@ -128,6 +129,7 @@ func (s *socket) file() (*os.File, error) {
 // waitForWake yields until the coroutine is resumed by something other than the socket.
 func (s *socket) waitForWake() error { return s.coroutine.wait(0) }
 
+// pause yields for d. It returns false if the coroutine was aborted.
 func (s *socket) pause(d time.Duration) bool {
 	for deadline := s.deadlineTick(time.Now().Add(d)); s.coroutine.wait(deadline) == nil; {
 	}

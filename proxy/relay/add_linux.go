@@ -8,7 +8,10 @@ import (
 )
 
 // addToLoop implements [Relay.Add] for event loops. It takes the sockets from the client c and the endpoint u, and gives them to a loop as
-// a new pair.
+// a new pair, which the loop then relays.
+//
+// Until now, each socket has belonged either to Go's netpoller (Conn.tcp is set) or to an event loop (Conn.tcp is nil). A socket that is in
+// the chosen loop's epoll instance already stays registered there.
 func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, error) {
 	l := r.chooseAfterSetup(c.conn.socket.loop)
 	p := &loopPair{follow: o.Follow}
@@ -56,8 +59,8 @@ func (c *Conn) coroutineIn(l *loop) bool {
 	return c.tcp == nil && c.socket.loop == l && c.socket.coroutine != nil
 }
 
-// fdForLoop returns the socket's descriptor, or a duplicate if Go's netpoller owns it. It first applies any [postponedProbes] that the
-// caller has not taken.
+// fdForLoop returns the socket's descriptor, or a duplicate if Go's netpoller owns it. It first applies any TCP keepalive settings that
+// are still postponed; see [postponedProbes].
 func (c *Conn) fdForLoop() (int, error) {
 	if c.tcp == nil {
 		c.socket.postponed.start(c.socket.fd)

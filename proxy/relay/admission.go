@@ -2,12 +2,12 @@ package relay
 
 import "github.com/mqedge/mqedge/proxy/budget"
 
-// Budget returns the budget of memory and open files, which the relay charges for connections and unsent bytes. It is unlimited until it is
-// given measurements of the process. Code that takes connections out of the relay charges it too.
+// Budget returns the process's budget of memory and open files. The relay charges connections and unsent bytes to it, and so does code that
+// serves connections outside the relay. The budget is unlimited until the first call of [budget.Budget.Update].
 func (r *Relay) Budget() *budget.Budget { return r.budget }
 
-// Expect says which kind of clients connect to the socket. That decides whether the acceptor may use the part of the budget that is
-// reserved for EMQX's hook connections. By default it may not.
+// Expect declares which kind of clients connect to the acceptor's socket. Part of the budget is reserved for the connections on which EMQX
+// calls its hooks, and c decides whether this acceptor may use that reserve. By default it may not.
 func (a *Acceptor) Expect(c budget.Clients) {
 	if budget.Clients(a.clients.Swap(uint32(c))) == c {
 		return
@@ -19,7 +19,7 @@ func (a *Acceptor) Expect(c budget.Clients) {
 	}
 }
 
-// Admission returns the budget's decision when c was accepted, which may restrict how c is served.
+// Admission returns the terms on which the budget admitted c. In a shortage, for example, c may be admitted only to be sent a refusal.
 func (c *Conn) Admission() budget.Admission { return c.admission }
 
 // waiter implements [budget.Waiter].
@@ -29,7 +29,7 @@ func (w waiter) Wake() { w.acceptor.wake() }
 
 // awaitAdmission waits until the budget has capacity for a connection. It returns net.ErrClosed after Close.
 //
-// In the portable implementation each acceptor may hold one accepted connection while it waits.
+// On systems other than Linux, the acceptor may already hold one accepted connection while it waits.
 func (a *Acceptor) awaitAdmission() (budget.Admission, error) {
 	b := a.relay.budget
 	for {

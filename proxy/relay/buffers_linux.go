@@ -8,8 +8,8 @@ const (
 	minRead = 16 << 10
 	// maxDoublings is how often that size can double.
 	maxDoublings = 4
-	// maxRead is the size of the largest read. It is large, because the cost of bulk transfers is in the system
-	// calls, and all pairs of a loop share the buffer.
+	// maxRead is the size of the largest read. Large reads save system calls, the main cost of bulk transfers. They need little memory,
+	// because all connections of an event loop share the buffer.
 	maxRead = minRead << maxDoublings
 )
 
@@ -25,8 +25,8 @@ func (s *scratch) take(n int) []byte {
 	return (*s)[:n]
 }
 
-// decrypt returns the payload of the TLS records that b completes, which is valid until the next call. It charges the budget for an
-// incomplete record.
+// decrypt returns the payload of the TLS records that b completes. The result is valid until the next call. An incomplete record is kept,
+// and charged to the memory budget.
 func (l *loop) decrypt(t *tlsSide, b []byte) ([]byte, error) {
 	plain, err := t.records.Open(l.plain.take(t.records.Buffered() + len(b))[:0], b, &l.work)
 	l.charge(&t.charged, t.records.Buffered())

@@ -2,7 +2,7 @@ package relay
 
 import "time"
 
-// How long an idle TLS connection keeps its ciphers, which are the AEAD objects derived from its secrets.
+// This file decides how long an idle TLS connection keeps its ciphers, which are the AEAD objects derived from its secrets.
 //
 // The ciphers are more than half of the connection's memory, and can be derived again. But for a device that sends now and then, deriving
 // and garbage-collecting them is a tenth of the CPU time. So they are kept while memory is plentiful, and released early otherwise.
@@ -16,8 +16,10 @@ const (
 	cipherMemory = 4 << 10
 )
 
-// cipherLifetime returns after how many ticks of silence a pair releases its ciphers. It asks the budget for the ciphers of all pairs, as
-// if none existed yet, because the budget's measurements include new ciphers only after the next garbage collection.
+// cipherLifetime returns after how many ticks of silence a pair (a client's connection and its endpoint's) releases its ciphers.
+//
+// Memory counts as plentiful if the ciphers of all pairs would fit into the spare memory. Existing ciphers are not subtracted, because the
+// budget's measurements include new ciphers only after the next garbage collection.
 func (r *Relay) cipherLifetime() int64 {
 	if r.budget.CanSpare(r.livePairs.Load() * cipherMemory) {
 		return keepCiphersLong

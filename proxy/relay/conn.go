@@ -27,7 +27,8 @@ func (noDataError) Temporary() bool { return true }
 // Conn is a TCP connection that a [Relay] can carry, alone or under TLS. It is an ordinary blocking [net.Conn] for its setup, which is the
 // function given to [Relay.Go]. After [Relay.Add], only the relay may use it.
 //
-// If tcp is nil, the connection belongs to an event loop and uses socket. Otherwise it waits in Go's netpoller.
+// A Conn has two modes. If the field tcp is nil, it belongs to one of the relay's event loops, and uses the field socket. Otherwise it
+// wraps tcp, and waits in Go's netpoller.
 type Conn struct {
 	unread    []byte      // received but not yet consumed
 	handshake *transcript // set during a TLS handshake, and until package record takes over from crypto/tls
@@ -41,11 +42,11 @@ type Conn struct {
 	// For a connection of Go's netpoller, which may be passed to a loop:
 	tcp     *net.TCPConn
 	raw     syscall.RawConn
-	ctx     context.Context // cancelled by Abort, which also closes the connections dialled through this one
+	ctx     context.Context // cancelled by Abort; that also closes the connections from c.Dial
 	cancel  context.CancelFunc
 	woken   chan struct{} // capacity 1
 	waits   *Waits        // the setup's waiting times; nil without a setup
-	dialled bool          // the setup has dialled this connection
+	dialled bool          // this is an outgoing connection, from Conn.Dial
 
 	resetting sync.Mutex // held during a Reset of tcp
 
@@ -56,7 +57,7 @@ type Conn struct {
 	admission   budget.Admission
 
 	// From Add on:
-	relayed  bool
+	relayed  bool      // reads no longer touch the socket; the relay puts what it receives into unread
 	readErr  error     // if set, reads return it instead of errNoData
 	portable *receiver // only in the portable implementation
 	staged   *[]byte   // buffer of the loop that collects what crypto/tls writes
@@ -73,8 +74,8 @@ func NewConn(tcp *net.TCPConn, unread []byte) (*Conn, error) {
 	return c, nil
 }
 
-// Abort makes all current and later operations on c, and on what was dialled through it, return an error. It may be
-// called from anywhere, but not after c was given to [Relay.Add].
+// Abort makes all current and later operations fail, both on c and on the connections that c.Dial has opened. Any goroutine may call it,
+// but not after c was given to [Relay.Add].
 func (c *Conn) Abort() {
 	if c.tcp == nil {
 		c.socket.loop.post(message{conn: c, abort: true})
@@ -92,8 +93,8 @@ func (c *Conn) Unread(b []byte) {
 	c.unread = b
 }
 
-// ExpectMore sends the TCP ACK for what has been read without the usual delay, unless more has come already. A read does that itself before
-// it waits, so this is for a setup that leaves the next read to the relay. It has no effect in the portable implementation.
+// ExpectMore sends any delayed TCP ACK now, unless more bytes have already arrived. Read does the same before it waits, so only a setup
+// that leaves the next read to the relay needs ExpectMore. It has no effect outside an event loop.
 func (c *Conn) ExpectMore() {
 	if c.tcp == nil && len(c.unread) == 0 {
 		c.socket.acknowledge()

@@ -13,8 +13,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// coroutine runs the setup of a connection (see [Relay.Go]) in an event [loop], and yields to the loop wherever the setup has to wait. It
-// is built on iter.Pull, so it needs neither Go's scheduler nor the netpoller. Coroutines are reused, with the stacks that they have grown.
+// coroutine runs the setup of a connection in an event [loop]. The setup is the blocking code that precedes relaying, such as the TLS
+// handshake; see [Relay.Go]. Wherever the setup has to wait, the coroutine yields to the loop.
+//
+// It is built on iter.Pull, so it needs neither Go's scheduler nor the netpoller. Coroutines are reused, with the stacks they have grown.
 type coroutine struct {
 	loop  *loop
 	next  func() (struct{}, bool)
@@ -23,7 +25,7 @@ type coroutine struct {
 
 	conn          *Conn // the connection that it sets up
 	run           func()
-	handshakeTurn *handshakeQueue // the queue that has let it run its TLS handshake until it next yields; or nil
+	handshakeTurn *handshakeQueue // the queue whose permit for a TLS handshake it holds until it next yields, or nil
 
 	onWheel     timer[*coroutine]
 	deadline    int64 // tick (100 ms) at which the current wait times out; 0 for never
@@ -40,8 +42,8 @@ type coroutine struct {
 }
 
 const (
-	// Connected clients have priority over new ones. So in each turn (iteration) of the loop, coroutines get half as much time as the other
-	// work has taken, within these bounds. The last coroutine may overrun. A full handshake takes 0.2 ms, with an RSA key 1 ms.
+	// Connected clients have priority over new ones. So in each iteration of the loop, coroutines get half as much time as the other work
+	// has taken, within these bounds. A running coroutine is not interrupted. For scale, a TLS handshake takes 0.2 ms, or 1 ms with RSA.
 	minCoroutineShare = 100 * time.Microsecond
 	maxCoroutineShare = 2 * time.Millisecond
 	// maxIdleCoroutines is how many coroutines a loop keeps for reuse.
@@ -67,7 +69,6 @@ func (l *loop) outsideDone(c *Conn) {
 	co.makeRunnable()
 }
 
-// startCoroutine runs f as a coroutine for c.
 func (l *loop) startCoroutine(c *Conn, f func()) {
 	var co *coroutine
 	if n := len(l.idleCoroutines); n > 0 {
@@ -116,8 +117,8 @@ func (co *coroutine) end() {
 	l.relay.active.Done()
 }
 
-// setupCost returns the memory for what a client has sent during its setup, as far as it was not charged when the client was accepted. A
-// ClientHello, a CONNECT and the head of a request are all kept until they are complete, in buffers that grow by doubling.
+// setupCost returns the memory to charge for the bytes that a client has sent during its setup. A ClientHello, a CONNECT or an HTTP head is
+// collected in a buffer that grows by doubling, hence the factor 2. ConnectionMemory was already charged when the client was accepted.
 func setupCost(received int64) int64 { return max(2*received-budget.ConnectionMemory, 0) }
 
 // chargeReceived charges the budget for n more bytes from the client, and reports whether they fit.
@@ -131,7 +132,6 @@ func (co *coroutine) chargeReceived(n int) bool {
 	return true
 }
 
-// makeRunnable queues the coroutine to be resumed.
 func (co *coroutine) makeRunnable() {
 	if !co.queued {
 		co.queued, co.readyAt = true, co.loop.wokeAt
@@ -139,7 +139,7 @@ func (co *coroutine) makeRunnable() {
 	}
 }
 
-// runCoroutines resumes coroutines until their share of the turn is used up.
+// runCoroutines resumes coroutines until their share of this iteration's time is used up.
 func (l *loop) runCoroutines() {
 	l.giveHandshakeTurns()
 	if len(l.runnable) == 0 {
@@ -170,7 +170,6 @@ func (l *loop) stopUnusedCoroutines() {
 	}
 }
 
-// stopOldestIdle ends the coroutine that has been idle for longest.
 func (l *loop) stopOldestIdle() {
 	l.idleCoroutines[0].stop()
 	l.idleCoroutines = slices.Delete(l.idleCoroutines, 0, 1)
@@ -233,7 +232,7 @@ func (co *coroutine) runOutside(f func(context.Context)) {
 	}()
 	for !co.outsideDone {
 		if co.wait(0) != nil {
-			cancel() // Aborted. wait no longer yields, but f has to end first.
+			cancel() // The setup is aborted, so wait returns at once from now on. Yield directly until f has ended.
 			if !co.outsideDone {
 				co.yield(struct{}{})
 			}

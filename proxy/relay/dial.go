@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Dial connects to an address from any goroutine. Use [Conn.Dial] in the function given to [Relay.Go].
+// Dial connects to an address, and blocks the calling goroutine. A client's setup, the function given to [Relay.Go], may run in an event
+// loop, and must use [Conn.Dial] instead.
 func Dial(ctx context.Context, to netip.AddrPort, o DialOptions) (*Conn, error) {
 	var tcp net.Conn
 	var err error
@@ -26,7 +27,7 @@ func Dial(ctx context.Context, to netip.AddrPort, o DialOptions) (*Conn, error) 
 	return c, err
 }
 
-// Dial connects to an address on behalf of c. Call it from the function given to [Relay.Go] for c. Aborting c cancels it.
+// Dial connects to an address on behalf of the client c. Call it from c's setup. Aborting c cancels the dial.
 func (c *Conn) Dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
 	if c.tcp == nil && to.Addr().Zone() == "" { // finding the interface of a zone would block the loop
 		return c.socket.dial(to, o)
@@ -59,13 +60,12 @@ func (c *Conn) DialWith(dial func(context.Context) (*Conn, error)) (*Conn, error
 	return d, nil
 }
 
-// Commit marks a dialled connection as one whose written bytes must be delivered. Until then, aborting the connection that it was dialled
-// for may reset it instead of closing it.
+// Commit decides what happens to c, a connection from [Conn.Dial], if its client is aborted. Before Commit, c may be reset. After Commit, c
+// is closed normally, so that the bytes written to it are delivered.
 func (c *Conn) Commit() { c.committed.Store(true) }
 
-// Reset closes the connection with RST. Bytes that were not sent yet are dropped, and the peer's socket fails at once,
-// also if the peer has not accepted it yet. A connection of the netpoller may be reset by several goroutines at once, and each
-// call returns only when the socket is closed.
+// Reset closes the connection with RST. Unsent bytes are dropped, and the peer's socket fails at once, even if the peer has not accepted
+// it yet. Outside an event loop, Reset may be called concurrently, and each call returns only when the socket is closed.
 func (c *Conn) Reset() error {
 	if c.tcp == nil {
 		return c.socket.reset()

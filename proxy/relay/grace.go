@@ -7,12 +7,12 @@ import "time"
 type graceTimes struct {
 	// abort is how long a pair may take to finish its current write after Close. It also limits the last steps of a graceful close.
 	abort time.Duration
-	// backlog replaces abort if a graceful close finds bytes of the client that the endpoint has not accepted yet. An endpoint that is
-	// busy, or limits the client's rate, often pauses for more than a second.
+	// backlog replaces abort in a graceful close if some of the client's bytes still wait for the endpoint. It is longer, because an endpoint
+	// that is busy or limits the client's rate often stops reading for more than a second.
 	backlog time.Duration
-	// afterError is how long one direction may go on after the other broke, so that what a peer sent before still arrives.
+	// afterError is how long one direction may go on after the other has failed. It lets the bytes that were already sent arrive.
 	afterError time.Duration
-	// stream is how long a stream may take, after Close or the peer's EOF, to send its queued bytes and to see that EOF.
+	// stream is how long a stream may take, after Close or the peer's EOF, to send its queued bytes and finish closing.
 	stream time.Duration
 }
 
@@ -20,7 +20,7 @@ func defaultGraceTimes() graceTimes {
 	return graceTimes{abort: time.Second, backlog: 5 * time.Second, afterError: time.Second, stream: 5 * time.Second}
 }
 
-// afterFinal returns how long a pair may go on after the final packet of a graceful close.
+// afterFinal returns how long a pair may go on after the final packet (the DISCONNECT) of a graceful close.
 func (g graceTimes) afterFinal(endpointHasBacklog bool) time.Duration {
 	if endpointHasBacklog {
 		return g.backlog

@@ -65,7 +65,7 @@ func (g *gracefulClose) due(f Follower) bool {
 	return f.AtServerBoundary() && (g.boundaryOnly || !f.QoS2Open())
 }
 
-// showFollower passes what a side sent to f, and returns the part of b to forward, with f's results. That part is all of b, unless the
+// showFollower shows f the bytes b from one side, and returns f's results. passed is the part of b to forward. It is all of b, unless the
 // graceful close g becomes due within b. g may be nil.
 func showFollower(f Follower, g *gracefulClose, side int, b []byte) (passed []byte, messages int, ok bool) {
 	switch {

@@ -6,7 +6,9 @@ import (
 	"github.com/mqedge/mqedge/internal/panics"
 )
 
-// How an event loop implements [Pair.CloseGracefully]. The pair's [Follower] finds the packet boundary at which to send the final packet.
+// A graceful close sends the client a final packet, such as DISCONNECT, before the connection ends. That packet must not land inside
+// another one, or interrupt a QoS 2 exchange. The pair's [Follower] parses the relayed bytes to find a safe moment. This file implements
+// the graceful close for event loops.
 
 // CloseGracefully implements Pair.
 func (p *loopPair) CloseGracefully(why Reason, final []byte, maxWait time.Duration) {
@@ -39,8 +41,8 @@ func (p *loopPair) setGraceful(g *gracefulClose) {
 	p.pendingClose = g
 }
 
-// withRecover calls f, which uses the follower or the rewriter. If that panics, the pair is stopped, and neither is used again. withRecover
-// does not close the sockets ([loopPair.finish]), because its callers still use the pair.
+// withRecover runs f, a call into the follower or the rewriter. If f panics, the pair is stopped, and neither is used again. The sockets
+// stay open until [loopPair.finish], because the caller still uses the pair.
 func (p *loopPair) withRecover(f func()) {
 	if p.owner().relay.options.Guard.Run(followerActivity, f) {
 		return
@@ -50,7 +52,7 @@ func (p *loopPair) withRecover(f func()) {
 	p.stop()
 }
 
-// showFollower passes what side i sent to the follower, and returns the part of it to forward.
+// showFollower passes b, which side i (client or upstream) has sent, to the follower. It returns the part of b to forward.
 func (p *loopPair) showFollower(i int, b []byte) (passed []byte) {
 	if p.unfollowed[i] {
 		return b
@@ -63,7 +65,7 @@ func (p *loopPair) showFollower(i int, b []byte) (passed []byte) {
 	return passed
 }
 
-// skipFollower tells the follower that n bytes of side i were spliced past it.
+// skipFollower tells the follower that it has missed n bytes from side i, because splice(2) has forwarded them.
 func (p *loopPair) skipFollower(i, n int) {
 	switch {
 	case p.follow == nil || p.unfollowed[i]:
@@ -80,7 +82,7 @@ func (p *loopPair) isDue(g *gracefulClose) (due bool) {
 	return due
 }
 
-// tryClose sends the final packet and ends the client's stream if the pending graceful close is due. Like withRecover, it closes no socket.
+// tryClose sends the final packet and ends the client's stream, if the follower allows that now. The sockets stay open.
 func (p *loopPair) tryClose() {
 	g, s := p.pendingClose, &p.sides[client]
 	g.boundaryOnly = g.boundaryOnly || p.sides[upstream].readEnded // without the endpoint, no QoS 2 exchange can finish

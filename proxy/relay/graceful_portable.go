@@ -7,8 +7,11 @@ import (
 	"github.com/mqedge/mqedge/internal/panics"
 )
 
-// How the portable implementation, which has a goroutine for each direction, implements [Pair.CloseGracefully]. Only the goroutine that
-// writes to the client may send the final packet. So whoever finds that the close is due interrupts that goroutine's read.
+// This file implements [Pair.CloseGracefully] for the portable relay, which has a goroutine for each direction. A graceful close sends the
+// client a final packet, such as DISCONNECT. The close is "due" when the pair's [Follower], which parses the relayed packets, finds a safe
+// place for that packet.
+//
+// Only the goroutine that writes to the client may send the packet. When the close is due, that goroutine's read is therefore interrupted.
 
 // gracefulState is what a portable pair with a follower needs to be closed gracefully.
 type gracefulState struct {
@@ -107,8 +110,8 @@ func (p *portablePair) showFollower(from int, b []byte) (passed []byte) {
 	return passed
 }
 
-// closeAtEnd is called before f half-closes its destination. If that is the client, it sends the final packet. It reports whether the pair
-// is being closed gracefully.
+// closeAtEnd is called before f half-closes its destination. If the destination is the client, closeAtEnd sends the final packet. It
+// reports whether the pair is being closed gracefully.
 func (p *portablePair) closeAtEnd(f *flow) bool {
 	state := p.gracefulState
 	if state == nil {

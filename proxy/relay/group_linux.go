@@ -7,7 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// streamSet has the streams of one event [loop], and their groups. See [Stream] and [Group].
+// This file runs groups in an event [loop]. A [Stream] is a connection whose bytes go to a handler. A [Group] is a set of streams whose
+// handlers never run concurrently. A turn is one iteration of the loop.
+
 type streamSet struct {
 	groups       []*loopGroup
 	bySlot       []*loopStream // by the slot that epoll events carry; nil where free
@@ -147,10 +149,11 @@ func (l *loop) continueStreams() {
 	}
 }
 
-// sweepStreams checks a share of the streams, and releases the ciphers of idle ones. Every sweepTicks it also frees the spare buffers.
+// sweepStreams visits the next few streams, and frees the TLS ciphers of idle ones to save memory. Every sweepTicks it also frees the spare
+// buffers.
 func (l *loop) sweepStreams(elapsedTicks int64) {
 	all := &l.streams
-	if l.now%int64(sweepTicks) < elapsedTicks { // They are not charged to the budget, so they must not outlast a burst.
+	if l.now%int64(sweepTicks) < elapsedTicks { // The memory budget does not count spare buffers, so they must not be kept for long.
 		all.spareBuffers, all.spareBytes = nil, 0
 	}
 	for range sweepShare(len(all.bySlot), elapsedTicks) {
@@ -161,7 +164,6 @@ func (l *loop) sweepStreams(elapsedTicks int64) {
 	}
 }
 
-// handleStream handles events of the stream in a slot.
 func (l *loop) handleStream(slot int32, events uint32) {
 	s := l.streams.bySlot[slot]
 	if s == nil {

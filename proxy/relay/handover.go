@@ -53,11 +53,11 @@ type SavedGraceful struct {
 	BoundaryOnly bool          // QoS 2 exchanges are no longer waited for
 }
 
-// Stay says why a pair cannot be detached.
+// Stay says why a pair cannot be detached, and so stays in this process.
 type Stay string
 
 const (
-	StaysTLS    Stay = "tls"    // crypto/tls handles its records
+	StaysTLS    Stay = "tls"    // crypto/tls encrypts it, and cannot export its state
 	StaysEnding Stay = "ending" // it is closing; if a graceful close has only just been requested, a retry may succeed
 	StaysSystem Stay = "system" // its relay has no event loops, which only Linux has
 )

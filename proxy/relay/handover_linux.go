@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How event loops implement [Relay.Detach] and [Relay.Adopt], which pass a pair and its sockets to the next process in an upgrade.
+// How event loops implement [Relay.Detach] and [Relay.Adopt], which pass a pair to the next process in an upgrade. A pair
+// is a client's socket and its endpoint's socket. A pair that cannot be detached "stays" in this process.
 
 func (r *Relay) detach(pair Pair, d *detachRequest) {
 	p, ok := pair.(*loopPair)
@@ -119,7 +120,7 @@ func (p *loopPair) save() Saved {
 		Client: p.saveSide(client), Upstream: p.saveSide(upstream),
 		FromClient: p.fromClient.Load(), ToUpstream: p.toUpstream.Load(),
 		FromUpstream: p.fromUpstream.Load(), ToClient: p.toClient.Load(),
-		// timeoutTicks has added one tick to idle and to linger.
+		// o.idle is negative for IdleClient. timeoutTicks has added one tick to idle and to linger, which is removed here.
 		Idle: ticksToDuration(max(int64(o.idle), -int64(o.idle)) - 1), IdleClient: o.idle < 0, Linger: ticksToDuration(int64(o.linger) - 1),
 		SuspendedUserTimeout: time.Duration(p.window.suspended) * time.Millisecond, Loop: p.owner().index,
 	}
@@ -188,8 +189,8 @@ func (r *Relay) adopt(s Saved, clientFD, upstreamFD int, o Options, done func(Re
 	return p, nil
 }
 
-// assignRestored gives the pair to the loop with its former index, which preserves how the load has spread the pairs. A loop at
-// [Relay.maxPairsPerLoop] is passed over, because the other process may have had fewer loops, or a version without that limit.
+// assignRestored gives the pair to the loop with the same index as in the previous process, so that the load stays balanced. It chooses
+// another loop if that one has reached [Relay.maxPairsPerLoop]. The previous process may have had fewer loops, or no such limit.
 func (r *Relay) assignRestored(p *loopPair, loop int) {
 	l := r.prefer(r.loops[uint(loop)%uint(len(r.loops))])
 	l.countPairs(1)

@@ -20,18 +20,18 @@ type SavedStream struct {
 // StreamPair is a [Pair] that another package implements on top of a stream, and that can be handed over to the next process.
 type StreamPair interface {
 	Pair
-	// Detach waits at most the time within until the stream's [Handler] can be saved. It then calls done once, with the detached stream or
-	// the reason why it stays in this process. Both are zero if the stream has ended. Detach does not block, and done must not block.
+	// Detach detaches the stream as soon as its [Handler] can be saved, and gives up after the given time. It calls done once, with the
+	// detached stream or the reason why it stays in this process. Both are zero if the stream has ended. Neither Detach nor done may block.
 	Detach(within time.Duration, done func(*DetachedStream, Stay))
 }
 
-// StaysBusy means that the handler of a stream had no moment at which it could be saved. Only gRPC calls cause that.
+// StaysBusy means that a stream stays in this process because open gRPC calls kept its handler from being saved in time.
 const StaysBusy Stay = "calls"
 
 // ErrReleased is given to [Handler].Ended after [DetachedStream.Release] and [Relay.Join]. The connection stays open.
 var ErrReleased = errors.New("relay: the socket of the stream has another owner")
 
-// DetachedStream is a stream of which nothing is read or written. Exactly one of Resume, Release and Close must be called, once.
+// DetachedStream is a stream whose I/O is suspended for a handover. Exactly one of Resume, Release and Close must be called, once.
 // They may be called from any goroutine.
 type DetachedStream struct {
 	Saved SavedStream
@@ -64,8 +64,8 @@ func DetachStream(s Stream, resumed func()) (*DetachedStream, Stay) {
 	return detachable.detach(resumed)
 }
 
-// AdoptStream adds a stream that another process has detached to g. begin is called as by [Group].Add. AdoptStream takes ownership of the
-// descriptor, and closes it after an error, unless the relay has no event loops.
+// AdoptStream adds a stream from another process to g. begin is called as by [Group].Add. If the relay has no event loops, AdoptStream
+// fails and the caller keeps fd. Otherwise it takes ownership of fd, even after an error.
 func AdoptStream(g Group, s SavedStream, fd int, begin func(Stream) Handler) error {
 	loop, ok := g.(interface {
 		adopt(s SavedStream, fd int, begin func(Stream) Handler) error

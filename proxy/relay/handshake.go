@@ -12,8 +12,8 @@ import (
 // After a TLS handshake, package record takes the encryption over from crypto/tls (the record switch). This file collects the keys and
 // sequence numbers that it needs, which crypto/tls does not expose.
 
-// secrets collects the secrets of a connection, as its tls.Config.KeyLogWriter. They leave this process only in an upgrade, except for the
-// master secret, which every encrypted session ticket contains.
+// secrets is the tls.Config.KeyLogWriter of one connection, and collects its secrets. They are passed on only to the next mqedge process in
+// an upgrade. The master secret is also stored in encrypted session tickets.
 type secrets struct {
 	handshake      []byte // the TLS 1.3 secret with which this side encrypts its handshake
 	client, server []byte // the TLS 1.3 traffic secrets
@@ -59,7 +59,7 @@ func (s *secrets) handshakeRecords(suite uint16) *record.State {
 	return rec
 }
 
-// switchRecords returns the record layer of a connection after its handshake, or nil if crypto/tls has to keep the records.
+// switchRecords returns the state with which package record continues after the handshake, or nil if crypto/tls must go on encrypting.
 func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, isClient bool) *record.State {
 	if state.Version == tls.VersionTLS13 {
 		rec, err := record.New(record.Secrets{Suite: state.CipherSuite, Read: s.client, Write: s.server})
@@ -68,7 +68,7 @@ func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, isClie
 		}
 		sequenceKnown := rec.SkipWritten(t.lastSentRecord) > 0 || record.EndsInHandshake(state.CipherSuite, s.handshake, t.lastSentRecord)
 		if !sequenceKnown {
-			return nil // A guess could repeat a nonce.
+			return nil // A wrong sequence number could repeat a nonce.
 		}
 		return rec
 	}
@@ -99,11 +99,11 @@ type transcript struct {
 	sent, received   hello
 	lastSentRecord   []byte
 	encryptedRecords int             // received since change_cipher_spec, or since the handshake if pendingSwitch is set
-	pendingSwitch    *deferredSwitch // set after the handshake if the record switch has to wait
+	pendingSwitch    *deferredSwitch // set while the record switch waits for an endpoint's TLS 1.3 session tickets
 
 	hooks   *handshakeHooks // nil if this side is the client
 	secrets *secrets        // nil if they are not collected
-	divider divider
+	divider divider         // splits the handshake for a client that needs small records
 }
 
 const (
@@ -154,7 +154,7 @@ func (t *transcript) read(p, b []byte) int {
 	return n
 }
 
-// wrote notes what crypto/tls sends, which is complete records.
+// wrote observes what crypto/tls sends. b consists of complete records.
 func (t *transcript) wrote(b []byte) {
 	if t.pendingSwitch != nil {
 		t.pendingSwitch.sent += countRecords(b)

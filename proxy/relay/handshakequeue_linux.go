@@ -12,19 +12,19 @@ import (
 // This file decides in which order a loop begins TLS handshakes. That matters in a reconnect storm, when clients arrive faster than the
 // loop can compute their handshakes.
 //
-// A handshake needs a turn from a queue before it does its first cryptography. (This turn is a permit, not the turn of the event loop.) A
-// queue gives out one turn at a time, which lasts until the coroutine yields. Each connection's setup, the code given to [Relay.Go], runs
-// in a coroutine. Setups that are past this point and the acceptors need no turn, so they never wait behind a whole storm.
+// Each connection's setup, the code given to [Relay.Go], runs in a coroutine. Before its first cryptography, the setup needs a permit from
+// a queue, called a turn. A queue gives out one turn at a time, which lasts until the coroutine yields. Later steps of a setup need no
+// turn, and neither does accepting, so they never wait behind a whole storm.
 //
 // A queue is served FIFO while its oldest client has waited at most maxFIFOWait, and otherwise LIFO. The oldest client is then probably
 // about to give up, and the work for it would be lost. For example, a client that gives up after 10 s and has waited 9.9 s will leave
 // before its login is complete. The older clients get their turn as soon as clients arrive more slowly than the loop serves them.
 //
 // Most connections wait before their setup begins, and so without a coroutine, because the stacks of thousands of coroutines would slow the
-// garbage collector down. For the same reason, a connection that has sent nothing gets a turn only when no other connection needs the turn,
-// and can be postponed even then. If a ClientHello is incomplete when its turn comes, the connection joins the queue again once the
-// ClientHello is complete, and then waits with its coroutine. Before its setup, a connection is charged to the budget, but the limits and
-// timeouts of its listener do not apply yet.
+// garbage collector down. For the same reason, connections that have sent nothing are served last. Before its setup, a connection is
+// charged to the budget of memory and files, but the limits and timeouts of its listener do not apply yet.
+//
+// If a ClientHello is incomplete when its turn comes, the setup waits for the rest, and then joins the queue again.
 //
 // The kernel's accept queue is always served oldest first, so the relay empties that queue as fast as the budget allows. Clients for which
 // the budget has no capacity stay in the kernel's queue, in order of arrival. The portable implementation has no queue of handshakes, and
@@ -35,9 +35,8 @@ const (
 	// device waits for its CONNACK.
 	maxFIFOWait = 250 * time.Millisecond
 
-	// A loop that has at least manyCoroutines waits up to maxSilentWait for a client's first bytes before it begins the setup. Waiting has
-	// a price, because the listener's limits apply only once the setup begins. With fewer coroutines, the garbage collector would gain too
-	// little to justify that price.
+	// A loop that has at least manyCoroutines waits up to maxSilentWait for a client's first bytes before it begins the setup. With fewer
+	// coroutines the setup begins at once, so that the listener's limits apply early.
 	manyCoroutines = 256
 	maxSilentWait  = time.Second
 )
@@ -100,8 +99,8 @@ func (l *loop) giveHandshakeTurns() {
 
 // postpones reports whether w must wait for its first bytes although the turn is free.
 //
-// Connections are postponed only while the budget is ample, because only a setup can refuse a client. Otherwise waiting clients that are
-// going to be refused could exhaust the budget, and slow devices would be closed to free capacity for them.
+// Nothing is postponed while the budget is short. Only a setup can refuse a client, so postponed clients that are over a limit would keep
+// their share of the budget, and slow devices would be closed to make room.
 func (l *loop) postpones(w *waitingHandshake) bool {
 	crowded := l.coroutines >= manyCoroutines
 	maySendSoon := w.isSilent() && l.wokeAt.Sub(w.since) < maxSilentWait
@@ -180,7 +179,7 @@ func (co *coroutine) endHandshakeTurn() {
 func (l *loop) startOrQueueSetup(c *Conn, setup func()) {
 	s := &c.socket
 	waits := s.waitsBeforeSetup()
-	s.expectsHandshake = false // A connection that returns from the netpoller gets another setup, without a handshake.
+	s.expectsHandshake = false // If the connection leaves the loop and returns, its second setup has no handshake.
 	if !waits {
 		l.startCoroutine(c, setup)
 		return

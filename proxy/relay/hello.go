@@ -106,8 +106,8 @@ func (h hello) newestVersion() (newest uint16) {
 }
 
 const (
-	// devicePayload is the default for the payload of records to clients. Many devices have a buffer of 4 KiB and cannot ask for
-	// smaller records. This leaves room for what the cipher suites add: at most 85 bytes, with AES-CBC and SHA-384.
+	// devicePayload is the default limit for the payload of a TLS record to a client. Many devices have a buffer of only 4096 bytes, and
+	// cannot negotiate a record size. The difference leaves room for the cipher's overhead: at most 85 bytes, with AES-CBC and SHA-384.
 	devicePayload = 4000
 
 	maxFragmentLength    = 1  // RFC 6066 section 4
@@ -126,8 +126,8 @@ func (h hello) maxPayload(version, configured uint16) int {
 	return min(asked, int(cmp.Or(configured, devicePayload)))
 }
 
-// askedSize returns the maximum record size that the client asks for, or else that of TLS. crypto/tls knows neither of the
-// two extensions for it, so it does not confirm them. If there are both, the lower limit applies.
+// askedSize returns the lowest record size that the client asks for with max_fragment_length or record_size_limit, or else the maximum of
+// TLS. crypto/tls ignores both extensions, so the ServerHello does not confirm them.
 func (h hello) askedSize() int {
 	size := record.MaxPayload
 	if code := h.extension(maxFragmentLength); len(code) == 1 && code[0] >= 1 && code[0] <= 4 {
@@ -141,9 +141,10 @@ func (h hello) askedSize() int {
 	return size
 }
 
-// acceptsFragments reports whether the client understands a handshake message that continues in the next record. Mbed TLS does not before
-// version 3.6.3, but always has room for a whole message, whatever size it asks for. It is recognised by the two extensions below. They
-// also match wolfSSL, which accepts both whole and fragmented messages.
+// acceptsFragments reports whether a handshake message to the client may be split over several records.
+//
+// Mbed TLS before 3.6.3 cannot reassemble such a message, but it accepts a whole one, whatever record size it has asked for. The two
+// extensions below are its fingerprint. wolfSSL has the same fingerprint, which is harmless, because it accepts whole messages too.
 func (h hello) acceptsFragments() bool {
 	return h.extension(extendedMasterSecret) == nil || !bytes.Equal(h.extension(pointFormats), []byte{1, 0})
 }

@@ -10,12 +10,14 @@ import (
 	"slices"
 )
 
-// handshakeHooks are the callbacks that [Relay.Handshake] adds to a tls.Config. They make the handshake wait in its [handshakeQueue], end
-// it if the client has left, collect its secrets, and call beforeFull. They have nothing to do with EMQX's hooks.
+// handshakeHooks are the callbacks that [Relay.Handshake] adds to a tls.Config. They have nothing to do with EMQX's hooks. They:
+//   - make the handshake wait in its [handshakeQueue], and end it if the client has left;
+//   - collect the secrets, with which package record takes over the encryption after the handshake;
+//   - call beforeFull, with which the caller can delay or refuse a full (not resumed) handshake before its expensive step.
 type handshakeHooks struct {
 	conn       *Conn
 	config     *tls.Config  // The caller's configuration, or what its GetConfigForClient has chosen. It is never changed.
-	secrets    *secrets     // nil if crypto/tls keeps the records
+	secrets    *secrets     // nil if crypto/tls keeps doing the encryption
 	beforeFull func() error // called once if no session is resumed; may be nil
 
 	beforeFullCalled bool
@@ -44,8 +46,8 @@ func (h *handshakeHooks) withCertificate(err error) error {
 	return &HandshakeError{Err: err, Hello: h.hello, Chain: h.chain}
 }
 
-// newServerConfig returns the configuration with which every handshake of a server begins. It only finds the connection's hooks, which then
-// supply the real configuration. So a handshake needs one copy of a tls.Config instead of two.
+// newServerConfig returns the configuration with which every handshake of a server begins. All connections share it, which saves each a
+// copy of a tls.Config. It only finds the connection's hooks, which then supply the real configuration.
 func newServerConfig() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		return hello.Conn.(*Conn).handshake.hooks.configFor(hello)
@@ -72,7 +74,7 @@ func (h *handshakeHooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, err
 	return h.hookedConfig(), nil
 }
 
-// awaitTurn returns nil when the cryptography for hello may begin, and io.EOF if the client has left. Only loops have a queue for that.
+// awaitTurn returns nil when the cryptography for hello may begin, and io.EOF if the client has left. It waits only in an event loop.
 func (h *handshakeHooks) awaitTurn(hello *tls.ClientHelloInfo) error {
 	if inLoop := h.conn.tcp == nil; inLoop {
 		offersHTTP2 := slices.Contains(hello.SupportedProtos, "h2")
@@ -114,8 +116,8 @@ func (h *handshakeHooks) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certif
 	return new(h.withHookedKey(*c)), nil
 }
 
-// wrapSession implements tls.Config.WrapSession. It tells the connection that a ticket follows, and stores the master secret of TLS 1.2 in
-// the ticket.
+// wrapSession implements tls.Config.WrapSession. It tells the connection that a ticket follows. In TLS 1.2, it also stores the master
+// secret in the ticket, for unwrapSession.
 func (h *handshakeHooks) wrapSession(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
 	h.conn.ticket.expect(state.Version)
 	if h.secrets != nil && state.Version == tls.VersionTLS12 {
@@ -180,7 +182,7 @@ type hookedKey struct {
 	hooks *handshakeHooks
 }
 
-// prepare runs before each use of the key. It also keeps a slow signature from holding up other event loops.
+// prepare calls beforeFull. If the key is slow, it also tells the event loop, so that the signature does not hold up other loops.
 func (k hookedKey) prepare() error {
 	if err := k.hooks.callBeforeFull(); err != nil {
 		return err

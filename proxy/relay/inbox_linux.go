@@ -7,7 +7,7 @@ const maxIdleInbox = 256
 // with a pair makes the loop start relaying that pair, unless close or detach is set.
 type message struct {
 	pair           *loopPair
-	leftOver       *[2]leftOver    // bytes that were received already; nil for none
+	leftOver       *[2]leftOver    // for each side, bytes that were received already; nil for none
 	registered     [2]bool         // sides whose sockets the loop watches already
 	epollUnchanged [2]bool         // sides for which epoll needs no change; see inheritSlot
 	postponed      postponedProbes // TCP keepalive settings that the endpoint's socket still lacks
@@ -24,12 +24,11 @@ type message struct {
 	conn        *Conn
 	run         func() // the setup of conn, to be started as a coroutine
 	abort       bool   // end the waits of conn's coroutine
-	outsideDone bool   // see coroutine.runOutside
+	outsideDone bool   // the work that conn's coroutine started with runOutside has finished
 	wake        bool   // resume conn's coroutine, if it has one
 }
 
-// post sends a message to the loop, and wakes the loop if it sleeps. It returns false if the loop has ended or is about to. A pair that is
-// to be relayed gets l as its owner under the same lock, so that a Close cannot overtake this message.
+// post sends a message to the loop, and wakes the loop if it sleeps. It returns false if the loop has ended or is about to.
 func (l *loop) post(m message) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -37,7 +36,7 @@ func (l *loop) post(m message) bool {
 		return false
 	}
 	if m.pair != nil && !m.close && m.detach == nil {
-		m.pair.loop.Store(l)
+		m.pair.loop.Store(l) // Set the pair's owner under the lock, so that a Close that sees this owner is queued after m.
 	}
 	l.inbox = append(l.inbox, m)
 	if l.asleep {

@@ -11,10 +11,11 @@ import (
 )
 
 // Independent takes a connection out of its event loop, for code such as net/http that has its own goroutines. The result is an ordinary
-// [net.Conn] in Go's netpoller. It continues with c's unread bytes, has exact deadlines, and allows concurrent reads and writes.
+// [net.Conn] in Go's netpoller. It first returns the bytes that c has buffered. Its deadlines are not rounded to the loop's ticks, and it
+// allows concurrent reads and writes.
 //
-// Call Independent from the function given to [Relay.Go]. c is as for [Relay.Add], and afterwards the caller may only close it. After an
-// error c is closed.
+// Call Independent from the function given to [Relay.Go]. c must be a connection that [Relay.Add] would accept. Afterwards the caller may
+// only close c. After an error c is closed.
 func Independent(c net.Conn) (net.Conn, error) {
 	e, ok := unwrapConn(c)
 	if !ok {
@@ -33,8 +34,8 @@ func Independent(c net.Conn) (net.Conn, error) {
 	return e.conn, nil
 }
 
-// Dependent reverses [Independent]. unread has the bytes that were read from c but not used. Dependent takes ownership of both. The first
-// result replaces c, and the second is the underlying TCP connection, for [Relay.Go]. After an error c is closed.
+// Dependent reverses [Independent]. unread has the bytes that were read from c but not used. Dependent takes ownership of c and unread.
+// The first result replaces c, and the second is the underlying TCP connection, for [Relay.Go]. After an error c is closed.
 func Dependent(c net.Conn, unread []byte) (net.Conn, *Conn, error) {
 	if t, ok := c.(*independentTLS); ok {
 		plain, err := t.release()
@@ -58,7 +59,6 @@ func Dependent(c net.Conn, unread []byte) (net.Conn, *Conn, error) {
 }
 
 const (
-	// readSize is how much an independent TLS connection reads at a time.
 	readSize = 8 << 10
 	// maxReplies is how many bytes of TLS replies may wait for a peer that does not read: about 600 key updates.
 	maxReplies = 16 << 10
@@ -71,7 +71,7 @@ var errBacklog = errors.New("the peer keeps requesting TLS responses without rea
 // independentTLS is a TLS connection whose reads and writes may overlap. Only one goroutine may read at a time.
 type independentTLS struct {
 	*TLS
-	received []byte
+	received []byte // the buffer for encrypted bytes
 	opened   []byte // the buffer for decrypted bytes; TLS.plain is its unread tail
 
 	writing        sync.Mutex // held from the encryption of a record until it is sent, so that records leave in order
@@ -79,7 +79,7 @@ type independentTLS struct {
 	replies        []byte     // TLS's own responses, such as to a key update; they are sent before other records
 	sendingReplies bool       // sendReplies is running
 
-	released bool
+	released bool // release has given the connection away, so writes fail
 }
 
 // release sends the pending replies, and returns the connection as a [TLS] without locks. A sendReplies that is still running then fails.
@@ -135,7 +135,6 @@ func (t *independentTLS) open(b []byte) {
 	}
 }
 
-// sendReplies sends replies until none are left.
 func (t *independentTLS) sendReplies() {
 	for more := true; more; {
 		_, err := t.Write(nil)
@@ -177,7 +176,6 @@ func (t *independentTLS) send(seal func([]byte) []byte) error {
 	return err
 }
 
-// takeRecords returns the replies, and what seal appends to them.
 func (t *independentTLS) takeRecords(seal func([]byte) []byte) ([]byte, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -27,7 +27,7 @@ func (c *Conn) leaveLoop() error {
 		}
 		c.ticket = nil
 	}
-	if s.forget() { // epoll watches a socket until its last descriptor is closed, and the netpoller gets a duplicate
+	if inEpoll := s.forget(); inEpoll { // Closing s.fd would not remove the socket from epoll, because net.FileConn keeps a duplicate.
 		unix.EpollCtl(s.loop.poller.epoll, unix.EPOLL_CTL_DEL, s.fd, nil)
 	}
 	rawSetInt(s.fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, independentUnsent)
@@ -57,6 +57,6 @@ func (c *Conn) joinLoop() error {
 	c.tcp.Close()
 	c.tcp, c.raw = nil, nil
 	s.fd, s.readDeadline, s.writeDeadline = fd, 0, 0
-	s.loop.setups.Add(1) // the coroutine that [Relay.Go] will start
+	s.loop.setups.Add(1) // Count the coroutine that [Relay.Go] will start for c.
 	return nil
 }

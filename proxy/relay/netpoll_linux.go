@@ -11,8 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Reads and writes of a connection that waits in Go's netpoller, as those of HTTP do. They behave like the methods of net.TCPConn, but use
-// the system calls of raw_linux.go, which do not wake sysmon, the Go runtime's monitor thread.
+// This file has Read and Write for connections that a goroutine serves instead of an event loop, such as HTTP connections. They behave like
+// the methods of net.TCPConn. But they use raw system calls, because an ordinary one wakes sysmon, the Go runtime's monitor thread, which
+// costs CPU time; see pace_linux.go.
 
 func (c *Conn) readPolled(p []byte) (int, error) {
 	if len(p) == 0 {
@@ -35,12 +36,9 @@ func (c *Conn) readPolled(p []byte) (int, error) {
 	return got.n, err
 }
 
-// yieldAfter is the number of reads without a wait after which a goroutine yields, which is about once a millisecond. A fast transfer may
-// have taken the netpoller's thread or the last free processor (P). It would then hold up all event loops that wait in the netpoller; see
-// poller_linux.go.
-//
-// If other programs fill the cores, those loops still wait until the kernel runs that thread again. Waiting directly in epoll would avoid
-// that, but even idle loops would then keep their processors, and leave only two for all HTTP traffic of a large host.
+// In a fast transfer, a goroutine's reads never block. If it occupies the netpoller's thread or the last free processor (P), it holds up
+// all event loops that wait in the netpoller; see poller_linux.go. So it yields after yieldAfter reads in a row, about once a millisecond.
+// The loops can still be delayed if other programs keep the kernel from running that thread.
 const yieldAfter = 32
 
 func (c *Conn) countRead(err error) {

@@ -49,14 +49,15 @@ type probes struct {
 // fixedProbes returns the schedule without jitter, which all accepted sockets inherit from their listening socket.
 func (t TCP) fixedProbes() probes { return t.probes(func(longest int) int { return longest }) }
 
-// jitteredProbes returns a schedule for one socket, with times that are randomly shortened by up to half. Linux rounds long timers, so
-// connections that fell silent together would otherwise be probed in one burst. Loopback and veth drop what exceeds
-// net.core.netdev_max_backlog, and every retry would be such a burst again.
+// jitteredProbes returns a schedule for one socket, with times that are randomly shortened by up to half.
+//
+// Linux rounds long timers, so without jitter it would probe many connections in one burst. Loopback and veth devices drop the part of a
+// burst that exceeds net.core.netdev_max_backlog. The retries would come in a burst too, and be dropped again.
 func (t TCP) jitteredProbes() probes {
 	return t.probes(func(longest int) int { return longest - rand.IntN(longest/2+1) })
 }
 
-// probes returns a schedule that ends when the peer is to be given up. jitter may shorten a number of seconds.
+// probes returns a schedule that drops a silent peer after maxSilence. jitter takes a time in seconds, and returns it or a shorter time.
 func (t TCP) probes(jitter func(longest int) int) probes {
 	idle := jitter(seconds(t.KeepAlive))
 	probingTime := max(seconds(t.maxSilence())-idle, 1)

@@ -10,9 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// everyPort is a value for IP_LOCAL_PORT_RANGE that leaves the host's range as it is: no upper bound, and a lower bound of 1.
-// Without that option, connect tries all even ports before the first odd one, which takes more than a millisecond once they are in use.
-// With it, Linux 6.8 and later try all ports alike (__inet_hash_connect). It also applies to IPv6.
+// This file sets socket options. "Probes" are TCP keepalive probes, and the "user timeout" is TCP_USER_TIMEOUT.
+
+// By default, connect tries all even source ports before the first odd one, which takes more than a millisecond once they are in use. If
+// IP_LOCAL_PORT_RANGE is set, Linux 6.8 and later try all ports alike (__inet_hash_connect), also for IPv6. everyPort is a value for that
+// option that leaves the host's range as it is: no upper bound, and a lower bound of 1.
 const everyPort = 1
 
 // prepare sets the options of a new socket with as few system calls as possible, since every connection pays for
@@ -25,8 +27,7 @@ func (o *DialOptions) prepare(fd int) {
 		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, milliseconds(o.TCP.UserTimeout))
 	}
 	if o.Source.IsValid() {
-		// Let connect choose the port, as it knows the endpoint. Otherwise all endpoints would share the ports of the
-		// address.
+		// Let connect choose the source port instead of bind. connect knows the endpoint, so it can reuse a port for different endpoints.
 		rawSetInt(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
 	}
 }
@@ -41,13 +42,14 @@ func (t TCP) startProbes(fd int) {
 func (t TCP) setProbes(fd int, p probes) {
 	rawSetInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, p.interval)
-	if t.UserTimeout == 0 { // otherwise the kernel ignores it
+	if t.UserTimeout == 0 { // With a user timeout, the kernel ignores TCP_KEEPCNT.
 		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, p.count)
 	}
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, p.idle) // This comes last, because it may make the timer fire at once.
 }
 
-// adjustProbes is startProbes for a socket that may have a suitable schedule already. Setting that again would send an extra probe.
+// adjustProbes is like startProbes, but leaves a socket alone if its idle time is already one that jitteredProbes could choose. Setting the
+// options again would send an extra probe.
 func (t TCP) adjustProbes(fd int) {
 	if t.KeepAlive == 0 {
 		return
@@ -57,15 +59,16 @@ func (t TCP) adjustProbes(fd int) {
 	if suits := longest/2 <= idle && idle <= longest; err != nil || suits {
 		return
 	}
-	// The kernel keeps its count of unanswered probes, which a faster schedule may have run up. Add that count to the limit, or the
-	// connection could end just when its peer returns.
+	// The socket may have sent frequent probes so far, and the kernel still counts the unanswered ones. Raise the limit by that count, or the
+	// connection could time out too early.
 	p := t.jitteredProbes()
 	p.count = min(p.count+acksOf(fd).Unanswered, maxProbes)
 	t.setProbes(fd, p)
 }
 
-// Adopt applies t to a socket that was inherited in an upgrade, unless t has a user timeout. The socket may still have the user timeout
-// that older versions set by default, even many upgrades ago, or the frequent probes with which the previous process tested the endpoint.
+// Adopt applies t to a socket that was inherited in an upgrade of mqedge. It does nothing if t has a user timeout. It removes two
+// leftovers: the user timeout that older versions set by default, and the frequent probes with which the previous process tested the
+// endpoint.
 func (t TCP) Adopt(fd int) {
 	if t.UserTimeout > 0 {
 		return
@@ -108,8 +111,8 @@ func (o DialOptions) dialer() net.Dialer {
 
 func milliseconds(d time.Duration) int { return int((d + time.Millisecond - 1) / time.Millisecond) }
 
-// awaitsSynAck reports whether the kernel still waits for the peer's answer. If this process had no CPU time for a while, the answer may
-// have come unnoticed.
+// awaitsSynAck reports whether a connecting socket still waits for the peer's SYN-ACK. If this process had no CPU time for a while, the
+// SYN-ACK may have arrived unnoticed.
 func awaitsSynAck(fd int) bool {
 	const synSent = 2 // TCP_SYN_SENT, see tcp_states.h
 	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)

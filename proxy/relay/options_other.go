@@ -18,7 +18,7 @@ func (t TCP) setOptions(fd int) error {
 	return os.NewSyscallError("setsockopt", syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, on))
 }
 
-// Adopt does nothing, because only Linux has user timeouts.
+// Adopt does nothing, because only Linux has TCP_USER_TIMEOUT.
 func (TCP) Adopt(int) {}
 
 func (o DialOptions) dialer() net.Dialer {

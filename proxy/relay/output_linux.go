@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How an event loop writes to the two sockets of a [loopPair], and buffers what a socket does not accept.
+// This file writes to the two sockets (sides) of a [loopPair], and buffers what a socket does not accept.
 
 // backlog holds what a socket has not accepted yet. Until it is empty, the other side is not read (backpressure).
 type backlog struct {
@@ -26,7 +26,7 @@ func (s *side) blocked() bool {
 	return b != nil && (len(b.pending) > 0 || b.pipe != nil && b.pipe.n > 0)
 }
 
-// countSent counts payload that s has accepted.
+// countSent counts payload (without TLS overhead) that s has accepted.
 func (p *loopPair) countSent(s *side, n uint64) {
 	if s == &p.sides[upstream] {
 		p.toUpstream.Add(n)
@@ -38,7 +38,7 @@ func (p *loopPair) countSent(s *side, n uint64) {
 	}
 }
 
-// countWritten counts the payload in the backlog as sent, except for its last unsent bytes.
+// countWritten counts the payload in the backlog as sent. unsent is how many bytes at its end must remain uncounted.
 func (p *loopPair) countWritten(s *side, unsent int) {
 	b := s.backlog
 	if b == nil || b.uncounted <= uint64(unsent) {
@@ -59,8 +59,10 @@ func (p *loopPair) sendStaged(s *side, payload uint64) {
 	l.staged = l.staged[:0]
 }
 
-// sendCloseNotify ends the TLS stream to s, and reports whether it used MSG_MORE. That flag holds the alert back to share a packet with the
-// FIN, because a device that has closed its socket answers each packet with a reset. An abort sends at once, because it may end in a reset.
+// sendCloseNotify sends the TLS alert close_notify to s, and reports whether the kernel was told to hold it back (MSG_MORE).
+//
+// A held alert leaves in one packet with the FIN. That saves a reset, because a device that has closed its socket answers each packet with
+// one. If the pair is being aborted, the alert is sent at once, because there may be no FIN.
 func (p *loopPair) sendCloseNotify(s *side) (heldBack bool) {
 	l := p.owner()
 	s.closeNotifySent = true
@@ -106,8 +108,8 @@ func (p *loopPair) writeWithFlags(s *side, b []byte, payload uint64, flags uintp
 	p.watchWritable(s)
 }
 
-// watchWritable subscribes to EPOLLOUT for s. That is not done from the start, because every new socket is writable, and the event would
-// wake the loop for nothing.
+// watchWritable subscribes to EPOLLOUT for s. Sockets start without that subscription, because every new socket is writable, and the event
+// would wake the loop for nothing.
 func (p *loopPair) watchWritable(s *side) {
 	i := p.indexOf(s)
 	if p.watchWrites[i] {
@@ -119,7 +121,6 @@ func (p *loopPair) watchWritable(s *side) {
 	}
 }
 
-// indexOf returns the index of s in p.sides.
 func (p *loopPair) indexOf(s *side) int32 {
 	if s == &p.sides[upstream] {
 		return upstream
@@ -127,7 +128,6 @@ func (p *loopPair) indexOf(s *side) int32 {
 	return client
 }
 
-// flush sends the backlog.
 func (p *loopPair) flush(s *side) {
 	b := s.backlog
 	if b.pipe != nil {
@@ -166,7 +166,7 @@ func writeSome(fd int, b []byte, flags uintptr) (n int, err error) {
 	return n, nil
 }
 
-// writeFailed drops all output to s. The other side, and what s sent before it broke, can still end normally.
+// writeFailed drops all output to s. What s has already sent is still forwarded, and the other side can still be closed normally.
 func (p *loopPair) writeFailed(s *side, err error) {
 	p.setEnding(ending{reason: resetBy(int(p.indexOf(s))), err: err, silence: p.silences()})
 	if b := s.backlog; b != nil {

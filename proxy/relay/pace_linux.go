@@ -6,20 +6,21 @@ import (
 	"time"
 )
 
-// This file decides whether an event loop waits directly, in a raw epoll_wait, or in Go's netpoller; see poller_linux.go.
+// This file chooses the way of waiting for events that costs an event loop the least CPU time. A loop can wait in Go's netpoller, or
+// "directly", in a raw epoll_wait during which it keeps its processor (P). See poller_linux.go.
 //
-// Direct waits are the cheapest while sysmon, the Go runtime's monitor thread, sleeps. A timer or an ordinary system call anywhere in the
-// process wakes sysmon, and it falls asleep again only when it finds all processors idle. So when sysmon has interrupted a direct wait, the
-// loops back off: they wait in the netpoller for a moment, which leaves their processors idle.
+// Direct waits are cheaper, but only while sysmon, the Go runtime's monitor thread, sleeps. Any timer or ordinary system call wakes sysmon.
+// It then keeps interrupting direct waits, and sleeps again only when it finds all processors idle. So after an interruption the loops back
+// off: they wait in the netpoller for a moment, which leaves their processors idle.
 //
-// Go does not promise that sysmon then sleeps, and other goroutines can keep it awake. After several failed backoffs, backing off is
-// therefore suspended for a while, and only loops with at least busyTurns wait directly.
+// A backoff can fail, for example because other goroutines keep sysmon awake. After several failures, backoffs are suspended for a while,
+// and only busy loops wait directly.
 
-// The thresholds are turns (iterations of a loop) in a tick (100 ms).
+// These thresholds measure how busy a loop is, in turns (iterations) per tick (100 ms).
 const (
 	minDirectTurns    = 15  // With fewer turns, too many direct waits would end without an event.
-	busyTurns         = 50  // With so many turns, direct waits are cheaper even if sysmon stays awake.
-	alwaysDirectTurns = 600 // With so many turns, a backoff would cost more than the interruptions.
+	busyTurns         = 50  // From this rate on, direct waits are cheaper even if sysmon stays awake.
+	alwaysDirectTurns = 600 // From this rate on, a backoff would cost more than the interruptions.
 )
 
 const (
@@ -60,7 +61,7 @@ type waitBackoff struct {
 	failures int // The failed backoffs in a row.
 }
 
-// waitsDirectly reports whether a loop with so many turns in a tick should wait directly.
+// waitsDirectly reports whether a loop with this number of turns per tick should wait directly.
 func (b *waitBackoff) waitsDirectly(turns int, now time.Duration) bool {
 	if turns >= alwaysDirectTurns {
 		return true

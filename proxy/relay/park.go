@@ -7,7 +7,8 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// parkInterval is how often Park returns outside an event loop, where it gets no socket events, so that its caller can check the peer.
+// parkInterval limits the wait of Park for a connection that is not in an event loop. Park gets no socket events there, so it returns
+// regularly and lets its caller check whether the peer has closed.
 const parkInterval = time.Second
 
 // Park waits for [Conn.Wake] or for any event of the connection, such as the peer's close. Only the function given to [Relay.Go] for c may
@@ -28,8 +29,8 @@ func (c *Conn) Park() error {
 	return nil
 }
 
-// Wake makes the current call of Park return, or perhaps the next if there is none. It may be called from anywhere at
-// any time, also when c is closed or relayed.
+// Wake makes a waiting Park return. If none is waiting, the next Park may or may not return early. Any goroutine may call Wake at any time,
+// even after c has been closed or passed to the relay.
 func (c *Conn) Wake() {
 	if c.woken == nil {
 		c.socket.loop.post(message{conn: c, wake: true})

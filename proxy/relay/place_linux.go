@@ -90,8 +90,7 @@ func (r *Relay) choose() *loop {
 }
 
 // chooseForCoroutine returns the loop for the setup of a connection, and counts the setup there. In a reconnect storm, it spreads the
-// setups evenly from the start. The first loop accepts the connections for all loops, so the other loops would have to wait if it were busy
-// with handshakes.
+// setups evenly from the start. Otherwise handshakes would keep the first loop from accepting connections, which it does for all loops.
 func (r *Relay) chooseForCoroutine(storm bool) *loop {
 	l := r.choose()
 	if storm || l.setups.Load() >= setupsBeforeSpreading {
@@ -105,8 +104,8 @@ func (r *Relay) chooseForCoroutine(storm bool) *loop {
 	return l
 }
 
-// chooseAfterSetup returns the loop for a pair that was set up in l, which may be nil. If the edge has more connections than one loop
-// should gather, the pair stays in l. The pairs of a reconnect storm are then spread as evenly as their handshakes were.
+// chooseAfterSetup returns the loop for a pair that was set up in l, which may be nil. If there are more than gatherPairs connections,
+// the pair stays in l. The pairs of a reconnect storm are then spread as evenly as their handshakes were.
 func (r *Relay) chooseAfterSetup(l *loop) *loop {
 	if l == nil || r.Live()+r.budget.Starting() <= gatherPairs {
 		return r.choose()

@@ -10,16 +10,15 @@ import (
 	"time"
 )
 
-// This file has the pairs of the portable implementation, which is used on systems other than Linux. Each direction of a pair has its own
-// goroutine. That goroutine borrows a buffer only while there are bytes to carry, so an idle pair holds no buffer.
+// This file relays the bytes of a pair (a client's connection and its connection to an endpoint) on systems other than Linux. Each
+// direction has its own goroutine, which borrows a buffer only while there are bytes to carry. So an idle pair holds no buffer.
 
-// bufferSize is the size of the largest read. A TLS record has at most 16 KiB of plaintext (RFC 8446 section 5.1), so
-// two records fit.
+// bufferSize holds the plaintext of two full TLS records (RFC 8446 section 5.1).
 const bufferSize = 32 << 10
 
 var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
-// portablePair is a client's connection and its connection to an endpoint, relayed by two goroutines. It implements [Pair].
+// portablePair implements [Pair] with two goroutines.
 type portablePair struct {
 	pairState
 	onWheel          timer[*portablePair]
@@ -101,7 +100,7 @@ func (p *portablePair) run(f *flow) {
 	p.relay.active.Done()
 }
 
-// linger closes the pair after at most limit ticks, once a direction has ended. With 0 it does nothing.
+// linger is called when one direction has ended. It gives the other direction at most limit more ticks. 0 means no limit.
 func (p *portablePair) linger(limit int32) {
 	if limit == 0 {
 		return
@@ -166,8 +165,7 @@ func (r *receiver) receive() ([]byte, error) {
 	return r.buf[:r.n], nil
 }
 
-// tryReceive is the callback for [syscall.RawConn.Read]. It returns false if the socket has no bytes yet, and is then called again when the
-// socket is readable.
+// tryReceive is the callback for [syscall.RawConn.Read]. It returns false if the socket has no bytes yet.
 func (r *receiver) tryReceive(fd uintptr) bool {
 	if r.buf == nil {
 		r.buf = buffers.Get().(*[bufferSize]byte)
@@ -201,9 +199,9 @@ type flow struct {
 	pair         *portablePair
 	src, dst     connLayers
 	lastReceived *atomic.Int64
-	in, out      *atomic.Uint64
+	in, out      *atomic.Uint64 // The bytes read from src, and written to dst.
 
-	sharedIn, sharedOut *Counter // Nil without Options.Counters.
+	sharedIn, sharedOut *Counter // The same counts in Options.Counters, or nil.
 
 	closed, srcBroke, dstBroke Reason // The pair's reason if src ends, if src fails, and if dst fails.
 
@@ -311,7 +309,6 @@ func (f *flow) forward(b []byte) {
 	f.deliver(b)
 }
 
-// deliver sends payload to dst.
 func (f *flow) deliver(b []byte) {
 	if f.discard {
 		return
@@ -332,7 +329,7 @@ func (f *flow) deliver(b []byte) {
 }
 
 // writeOrTry writes p. If the deadline has passed, it still writes as much as the socket accepts without waiting, as an event loop does.
-// The deadline is meant for a peer that does not read, but package net also fails a write that is late only because the host was busy.
+// Otherwise a write that begins late on a busy host would fail, although the peer is reading.
 func (c *Conn) writeOrTry(p []byte) (int, error) {
 	n, err := c.writePolled(p)
 	if !isTimeout(err) {
@@ -367,8 +364,8 @@ func (e connLayers) closeWrite() {
 	e.conn.CloseWrite()
 }
 
-// close ends both directions, with a close_notify if there is TLS. If bytes for the peer were dropped, it resets the
-// connection, because after a FIN the peer would take its truncated stream for complete.
+// close ends both directions, with a close_notify if there is TLS. complete is false if bytes for the peer were dropped. close then
+// resets the connection, because after a FIN the peer would believe that it has received everything.
 func (e connLayers) close(complete bool) {
 	switch {
 	case !complete:

@@ -2,15 +2,13 @@ package relay
 
 import "math"
 
-// When the TCP keepalive probes of an endpoint's socket are set up.
+// Turning on TCP keepalive probes for an endpoint's socket takes four system calls, about 5 % of the CPU time of a connection without TLS.
+// This file postpones those system calls. [loop.sweep] makes them when it next visits the connection, within about five seconds.
 //
-// Setting them up takes four system calls, which are about 5 % of the CPU time of a connection without TLS. The first probe is not due for
-// many seconds, so a login leaves those calls to [loop.sweep], which visits every pair about every five seconds. A device that connects,
-// publishes and closes usually never causes them, and in a reconnect storm most of them come after the logins. The first probe is not
-// delayed, because Linux counts the silence from the last packet and not from the call.
+// Most short connections have ended by then, and in a reconnect storm the logins go first. The first probe is still sent on time, because
+// Linux measures the idle time from the last packet.
 //
-// Only the original loop knows the schedule. So a socket that goes anywhere else, such as to another loop, to the next process or to a
-// live move, gets its probes at that moment.
+// The postponed settings are stored in the event loop. They are applied at once if the socket leaves that loop, for example in an upgrade.
 
 // minPostponedIdle is the shortest silence before the first probe, in seconds, for which the setup of the probes is postponed. It leaves
 // time for two sweeps.
@@ -20,8 +18,8 @@ const minPostponedIdle = 10
 // value means that nothing is postponed.
 type postponedProbes struct{ idle, interval, count uint16 }
 
-// postponeProbes returns a schedule for one socket, or the zero value if the probes are off or cannot wait. They cannot wait if there is a
-// user timeout, because they then limit even the wait for CONNACK.
+// postponeProbes returns a schedule for one socket, or the zero value if the probes are off or cannot wait. With TCP_USER_TIMEOUT they
+// cannot wait, because they must then detect a dead endpoint even before its CONNACK.
 func (t TCP) postponeProbes() postponedProbes {
 	if t.KeepAlive == 0 || t.UserTimeout > 0 {
 		return postponedProbes{}

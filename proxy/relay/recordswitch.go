@@ -7,9 +7,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// deferredSwitch is the state of a TLS 1.3 connection to an endpoint until the record switch, at which package record takes over from
-// crypto/tls. Session tickets follow the handshake, and only crypto/tls can store them. So the switch waits for the first payload, such as
-// the endpoint's CONNACK.
+// crypto/tls performs every TLS handshake. Afterwards the relay switches the connection to package record, which encrypts and decrypts the
+// TLS records from then on.
+//
+// This file defers that switch for a TLS 1.3 connection to an endpoint. The endpoint sends its session tickets after the handshake, and
+// only crypto/tls can store them. So the switch waits for the first payload, such as the endpoint's CONNACK.
+
+// deferredSwitch collects what package record will need in order to continue where crypto/tls stops.
 type deferredSwitch struct {
 	secrets            record.Secrets
 	sent               uint64 // the number of records sent since the handshake
@@ -20,10 +24,10 @@ type deferredSwitch struct {
 // maxSwitchAttempts limits the attempts to switch. None can succeed if the endpoint has changed its keys.
 const maxSwitchAttempts = 8
 
-// deferSwitch returns what the connection needs for a later switch, or nil if crypto/tls has to keep the records.
+// deferSwitch returns what the connection needs for a later switch, or nil if it has to stay with crypto/tls.
 func (s *secrets) deferSwitch(state tls.ConnectionState, t *transcript) *transcript {
 	if !record.EndsInHandshake(state.CipherSuite, s.handshake, t.lastSentRecord) {
-		return nil // Counting the sent records from zero could repeat a nonce.
+		return nil // crypto/tls may already have sent records with the traffic key. Counting from zero would then repeat a nonce.
 	}
 	return &transcript{pendingSwitch: &deferredSwitch{
 		secrets: record.Secrets{Suite: state.CipherSuite, Read: s.server, Write: s.client},
@@ -54,7 +58,7 @@ func (c *Conn) switchRecords() *record.State {
 		return rec
 	}
 	if t.pendingSwitch.attempts++; err != nil || t.pendingSwitch.attempts == maxSwitchAttempts {
-		c.handshake = nil // crypto/tls keeps the records
+		c.handshake = nil // Give up: the connection stays with crypto/tls.
 	}
 	return nil
 }

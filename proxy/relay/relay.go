@@ -18,8 +18,8 @@ import (
 // tick is the unit of the relay's timestamps and timeouts. A timestamp is the number of ticks since Relay.began.
 const tick = 100 * time.Millisecond
 
-// idleWakeTicks is the interval of periodic work that is not urgent. At its multiples, the rest of an idle process wakes up too; see
-// package beat.
+// idleWakeTicks is the interval of periodic work that is not urgent. Other packages use the same interval, so that an idle process wakes
+// up once for all of them; see package beat.
 const idleWakeTicks = int64(beat.IdleInterval / tick)
 
 // Reason says why a pair ended.
@@ -31,7 +31,7 @@ const (
 	ClientReset    Reason = "client_reset"    // the connection to the client broke
 	UpstreamReset  Reason = "upstream_reset"  // the connection to the endpoint broke
 	IdleTimeout    Reason = "idle_timeout"    // Options.Idle passed without bytes
-	InternalError  Reason = "internal_error"  // code that works only for this connection has panicked
+	InternalError  Reason = "internal_error"  // a panic was recovered while handling this connection
 )
 
 // Options say how one [Pair] is relayed. The zero value relays until both ends have closed.
@@ -56,7 +56,7 @@ type Result struct {
 	Err    error // what broke, for ClientReset, UpstreamReset and InternalError
 	// ClientSilence is how long the client had sent nothing when a side ended, or else when the pair was closed. Its resolution is 100 ms.
 	ClientSilence time.Duration
-	// UpstreamSilence is the same for the endpoint. It is 0 if bytes were waiting for the client, because backpressure then stops reads.
+	// UpstreamSilence is the same for the endpoint. It is 0 if the client had a backlog, because the endpoint is not read during a backlog.
 	UpstreamSilence time.Duration
 
 	FromClient, ToUpstream uint64 // bytes of payload, client to endpoint
@@ -119,8 +119,8 @@ type RelayOptions struct {
 	Loops int
 	// OnStall is called once for each turn (iteration) of a loop that takes longer than a second, while that turn still lasts.
 	OnStall func(loop int, since time.Duration)
-	// Guard recovers the panics of a pair's [Follower] and [Rewriter], and the pair then ends with [InternalError]. With nil they end the
-	// process.
+	// Guard recovers the panics of a pair's [Follower] and [Rewriter], and the pair then ends with [InternalError]. If Guard is nil, a panic
+	// ends the process.
 	Guard *panics.Guard
 }
 
@@ -218,7 +218,7 @@ func (r *Relay) LoopStats() []LoopStats {
 var errNotRelayConn = errors.New("relay: the connection is neither a *relay.Conn nor a *relay.TLS or *tls.Conn over one")
 
 // Go starts f, the setup of a connection, which is the code that runs before [Relay.Add] or [Group.Add]. f may run in an event loop, so it
-// may block only in the methods of c and of connections that it dials through c. [Conn.Abort] ends such waits.
+// may block only in the methods of c and of connections that c.Dial returns. [Conn.Abort] ends such waits.
 func (r *Relay) Go(c *Conn, f func()) {
 	r.active.Add(1)
 	r.budget.AddStarting(1)
@@ -275,7 +275,7 @@ type ending struct {
 // silences has the ClientSilence and the UpstreamSilence of a [Result].
 type silences struct{ client, upstream time.Duration }
 
-// unknownSilence marks an ending that was stored without reading the pair's timestamps, as by Close from another goroutine.
+// unknownSilence means that the silences were not measured when the ending was stored, for example because another goroutine called Close.
 const unknownSilence = -1
 
 func newPairState(o Options, done func(Result)) pairState {

@@ -7,12 +7,13 @@ import (
 	"golang.org/x/crypto/cryptobyte"
 )
 
-// Package record needs the master secret to take over a TLS 1.2 connection. A resumed session keeps its master secret, but crypto/tls logs
-// it only in full handshakes. So mqedge adds the secret to SessionState.Extra, both in clients' tickets and in the cache for endpoints.
+// After a TLS 1.2 handshake, package record takes the encryption over from crypto/tls, and needs the master secret for that. crypto/tls
+// reveals the secret in its key log, but not when it resumes a session. So mqedge stores the secret in the session itself, as an entry of
+// SessionState.Extra. This applies both to clients' tickets and to the cached sessions with endpoints.
 //
-// Sessions from earlier builds, and from connections that stayed with crypto/tls, lack that entry. Their secret is read from Go's encoding
-// of the session instead. The entry is still preferred and always written, because Go may change its encoding, and released versions of
-// mqedge read only the entry.
+// Some sessions lack the entry: those from earlier builds, and those whose encryption was never taken over. As a fallback, their secret is
+// read from Go's encoding of the session. The entry is still needed, because Go may change that encoding, and because released versions of
+// mqedge have no fallback.
 
 // masterEntry is the prefix of the entry in SessionState.Extra, which may have other entries.
 const masterEntry = "mqedge tls12 "
@@ -24,7 +25,7 @@ func (s *secrets) addMasterTo(session *tls.SessionState) {
 	}
 }
 
-// readMasterFrom gets the master secret from a session that may be resumed. If it is not resumed, the key log replaces the secret.
+// readMasterFrom gets the master secret from a session that may be resumed. A full handshake overwrites it through the key log.
 func (s *secrets) readMasterFrom(session *tls.SessionState) {
 	s.offered = session
 	for _, entry := range session.Extra {
@@ -42,8 +43,8 @@ func (s *secrets) recoverMaster() {
 	}
 }
 
-// encodedMaster returns the master secret in the encoding of a TLS 1.2 session, or nil. If Go changes the encoding, the
-// result may be wrong. It then fails to decrypt Finished in [secrets.switchRecords], and crypto/tls keeps the records.
+// encodedMaster returns the master secret in the encoding of a TLS 1.2 session, or nil. If Go changes the encoding, the result may be
+// wrong. That is safe: [secrets.switchRecords] detects a wrong secret, and leaves the encryption to crypto/tls.
 func encodedMaster(session *tls.SessionState) []byte {
 	const secretAt = 2 + 1 + 2 + 8 // The version, type, cipher suite and time come first; see ticket.go in crypto/tls.
 	encoded, err := session.Bytes()

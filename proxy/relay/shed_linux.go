@@ -6,19 +6,19 @@ import (
 	"slices"
 )
 
-// This file decides how a full event loop, one whose load has reached fullLoad, transfers some of its pairs (see [Pair]) to other loops.
+// This file spreads the load over the event loops. A loop is full when its load, the share of time in which it is busy, reaches fullLoad.
+// It then transfers some of its pairs (a client's connection with the connection to its endpoint) to another loop.
 //
 // A few pairs often cause most of the load, such as the consumers of a back end among thousands of quiet devices. Moving arbitrary pairs
-// would then hardly help. So a full loop measures the work of each pair for one tick, and then divides the pairs by their work between
+// would then hardly help. So a full loop measures the work of each pair for one tick (100 ms), and then splits that work evenly between
 // itself and the loop with the least load.
 //
 // The busiest pair stays, and other pairs leave instead. Otherwise a client that fills a core by itself would be passed from loop to
 // loop forever.
 
 const (
-	// readWork is the fixed cost of one read and the write that follows it. Work is measured in bytes, so this is the number of bytes that
-	// take as long to encrypt and copy. Work is counted instead of timed, because a clock would also charge a pair for the time in which
-	// the host ran something else.
+	// Work is counted in relayed bytes. It is not timed, because a clock would include the time in which the host ran something else.
+	// readWork is added for each read and its write, which take about as long as encrypting and copying this many bytes.
 	readWork = 8 << 10
 	// claimTicks is how long it takes until the load of a loop includes the pairs that it was given.
 	claimTicks = 2
@@ -27,7 +27,7 @@ const (
 // workSample is the work that a loop's connections cause in one tick. The zero value counts nothing.
 type workSample struct {
 	pairs   map[*loopPair]int
-	streams int // The work of all streams together. Streams cannot leave their loop.
+	streams int // The total work of the loop's [Stream] connections, which cannot be transferred.
 }
 
 func (s *workSample) countPair(p *loopPair, bytes int) {
@@ -102,8 +102,8 @@ func (r *Relay) chooseLeastLoaded(now int64) (best *loop) {
 	return best
 }
 
-// claim reserves l for claimTicks, and reports whether the caller has got the reservation and so may give work to l. All full loops act in
-// the same tick, and would otherwise all give their work to the same loop.
+// claim tries to reserve l for claimTicks. Only the caller that succeeds may give pairs to l. Otherwise all full loops would choose l in
+// the same tick.
 func (l *loop) claim(now int64) bool {
 	until := l.claimedUntil.Load()
 	return now >= until && l.claimedUntil.CompareAndSwap(until, now+claimTicks)

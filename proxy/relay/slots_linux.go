@@ -6,15 +6,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How an event loop finds the owner of an epoll event.
+// An event loop has to find the owner of each epoll event. For this, a socket is registered in epoll with a slot (an index into loop.pairs)
+// and a side (client or upstream). A socket that is not registered has the slot -1.
 //
-// An event carries a slot, which is an index into loop.pairs, and a side, which is client or upstream. While a coroutine sets a connection
-// up, its sockets already get the slot and the sides that their [Pair] will have. That saves calls of epoll_ctl when the setup is over.
-// Until then the slot is reserved: it is not free, but has no pair.
+// A connection is first set up by a coroutine, and then relayed as a [Pair] of two sockets. Changing a socket's slot in between would cost
+// a call of epoll_ctl. So the sockets get the slot of their future pair during the setup, and loop.sockets finds them until the pair
+// exists.
 
 type slotSide struct{ slot, side int32 }
 
-// takeSlot reserves a free slot, or adds a new one.
 func (l *loop) takeSlot() int32 {
 	n := len(l.free)
 	if n == 0 {
@@ -27,8 +27,8 @@ func (l *loop) takeSlot() int32 {
 	return slot
 }
 
-// register makes the loop watch s. It watches for writes only if someone waits for them: a new socket is writable,
-// and the event would wake the loop for nothing.
+// register makes the loop watch s. Set watchWrites only to wait until s is writable. A new socket is writable at once, and that event would
+// wake the loop for nothing.
 func (l *loop) register(s *socket, watchWrites bool) error {
 	op := unix.EPOLL_CTL_MOD
 	if s.slot < 0 {
@@ -45,7 +45,7 @@ func (l *loop) register(s *socket, watchWrites bool) error {
 
 // reserveSlot gives s its slot and side. A dialled socket shares the slot of its client if it can.
 func (l *loop) reserveSlot(s *socket) {
-	clientSocket := s // A client's socket has no coroutine while it waits in a handshakeQueue.
+	clientSocket := s // Without a coroutine, s is a client's socket that waits in a handshakeQueue.
 	if s.coroutine != nil {
 		clientSocket = &s.coroutine.conn.socket
 	}
@@ -76,8 +76,8 @@ func (s *socket) forget() (registered bool) {
 	return true
 }
 
-// inheritSlot gives a new pair the slot of its sockets, unless a third socket shares that slot. It reports which sides need no call of
-// epoll_ctl. A socket that may have unread bytes or an EOF needs the call, which makes epoll report them again.
+// inheritSlot gives a new pair the slot of its sockets, unless a third socket shares that slot. It reports which sockets can keep their
+// epoll registration unchanged. A socket that may have unread bytes or an EOF cannot: it needs epoll_ctl, so that epoll reports them again.
 func (l *loop) inheritSlot(p *loopPair, sockets [2]*socket) (epollUnchanged [2]bool) {
 	first := sockets[client]
 	if first.slot < 0 {

@@ -25,7 +25,7 @@ type socket struct {
 	watchWrites bool       // the loop also gets an event when the socket becomes writable
 	drained     bool       // a read would find nothing, unless an event is on its way
 	ackPending  bool       // bytes were read, and no write has carried their ACK yet
-	readFully   bool       // there may be more after a short read
+	readFully   bool       // read until EAGAIN, because a short read may have stopped before urgent data or the end
 	failed      bool       // the kernel reported an error
 	peerEnded   bool       // the kernel reported that the peer has closed or reset the connection
 	aborted     bool       // Conn.Abort was called
@@ -142,7 +142,7 @@ func (s *socket) read(p []byte) (int, error) {
 // acknowledge sends a delayed ACK now. The kernel would hold it back for 40 ms or more, and a peer with Nagle's algorithm sends nothing
 // more until then.
 func (s *socket) acknowledge() {
-	const onlyThisAck = 2 // After an even value, later ACKs travel with the responses again (__tcp_sock_set_quickack in Linux).
+	const onlyThisAck = 2 // With an even value, Linux goes back to delaying ACKs afterwards; see __tcp_sock_set_quickack.
 	if s.ackPending {
 		s.ackPending = false
 		rawSetInt(s.fd, unix.IPPROTO_TCP, unix.TCP_QUICKACK, onlyThisAck)
@@ -156,7 +156,7 @@ func (s *socket) readChunk() ([]byte, error) {
 	return in[:n], err
 }
 
-// discard drops the next bytes. It lets the rest of the loop run first, because a fast peer would never make it wait.
+// discard reads and drops the next bytes. It yields first, because otherwise a peer that keeps sending would block the loop.
 func (s *socket) discard() error {
 	s.coroutine.discarding = true
 	s.coroutine.makeRunnable()

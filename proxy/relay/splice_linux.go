@@ -9,11 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An event loop relays bulk data without TLS by splice(2), from socket to socket through a pipe, without copying it into this process. A
-// pipe needs two descriptors, so a direction of a pair borrows one after several full reads, and returns it when nothing is left to read.
+// Without TLS, an event loop relays bulk data with splice(2): from socket to socket through a pipe, without a copy in this process. A pipe
+// costs two descriptors, so connections do not keep one. One direction of a connection borrows a pipe after several reads have filled the
+// buffer, and returns it when nothing is left to read.
 const (
-	spliceAfter  = 4       // consecutive reads that have filled maxRead bytes
-	minSplice    = maxRead // if the [Follower] can skip fewer bytes, reading is faster
+	spliceAfter  = 4       // splicing begins after this many consecutive reads of maxRead bytes
+	minSplice    = maxRead // the fewest bytes that are worth splicing; the [Follower] must be able to skip them
 	pipeSize     = 1 << 20 // bytes, if the host allows it
 	maxIdlePipes = 4       // kept by a loop for reuse
 )

@@ -1,7 +1,8 @@
 package relay
 
-// A live move gives a connected client another endpoint. It splits the [Pair] into two [Stream] values, whose bytes it handles itself, and
-// later joins two streams into a pair again. Only event loops can do that.
+// A [Pair] copies bytes between a client and its endpoint. To give a connected client another endpoint, a live move must read and write
+// both sockets itself. So it splits the pair into two [Stream] values, and later joins two streams into a pair again. This works only in
+// event loops.
 
 // CanSplit reports whether [Detached.Split] may be called. It is false if the pair is ending, or if its [Follower] cannot parse it.
 func (d *Detached) CanSplit() bool {
@@ -9,7 +10,7 @@ func (d *Detached) CanSplit() bool {
 }
 
 // Split gives the sockets of a detached pair to g as two streams. Call it instead of [Detached.Release]; the pair's done callback is not
-// called. The begin functions are called as by [Group].Add. What the sockets have not accepted yet is sent first.
+// called. The begin functions return the streams' handlers, as in [Group].Add. The streams first send the pair's unsent bytes.
 //
 // It returns the state that [Relay.Join] needs, with unsent bytes counted as sent.
 func (d *Detached) Split(g Group, beginClient, beginUpstream func(Stream) Handler) Saved {

@@ -8,8 +8,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// minStalledTries is how many retransmissions or zero-window probes it takes before a peer counts as stalled; see stall.go. Without this
-// minimum, a peer that has long been idle would seem stalled for one round trip after each packet.
+// A peer is stalled if bytes are queued for it, but it neither accepts them nor sends anything. This file detects that with TCP_INFO.
+
+// minStalledTries is how many retransmissions or zero-window probes it takes before a peer counts as stalled. Without this minimum, a peer
+// that has long been idle would seem stalled between each packet and its acknowledgement.
 const minStalledTries = 3
 
 // sendQueue records whether the kernel's send queue may have bytes for a client, and how long that client has been stalled. Both are packed
@@ -55,8 +57,8 @@ func stallOf(info *unix.TCPInfo) time.Duration {
 	if !hasQueuedBytes(info) || max(info.Retransmits, info.Backoff) < minStalledTries {
 		return 0
 	}
-	// Either timer alone would miss a case. A vanished peer keeps getting retransmissions, and a peer with a closed window keeps
-	// acknowledging probes.
+	// The Last_ fields are milliseconds since the event. Both are needed: retransmissions to a vanished peer keep resetting Last_data_sent,
+	// and a peer with a closed window keeps resetting Last_ack_recv by acknowledging probes.
 	msWithoutProgress := max(info.Last_ack_recv, info.Last_data_sent)
 	return time.Duration(min(msWithoutProgress, info.Last_data_recv)) * time.Millisecond
 }

@@ -2,11 +2,13 @@ package relay
 
 import "net"
 
+// A [Stream] is a connection whose bytes go to a [Handler] in this process, such as the gRPC balancer, instead of to another socket.
+
 // Group is a set of streams that share state without locks, because their events never overlap. An event is a call of a [Handler] method,
 // of a function given to Do, or of GroupOptions.Turn or Tick. No event may block. A group lives until its relay ends or it is released.
 type Group interface {
-	// Add makes a stream of c and takes ownership of it. c is as for [Relay.Add]. Call Add from the function given to [Relay.Go] for c, or
-	// for the connection that c was dialled through. If c comes from [NewConn], any goroutine or event may call it. It does not block.
+	// Add turns c into a stream and takes ownership of it. It accepts the same connections as [Relay.Add], and does not block. Call it from
+	// the setup function (see [Relay.Go]) that was given c or has dialled c. If c comes from [NewConn], call it from anywhere.
 	//
 	// begin is the first event of the stream. It returns the handler, and may use the stream. Bytes that were read
 	// from c before are received next.
@@ -33,15 +35,15 @@ type GroupOptions struct {
 	Tick func()
 }
 
-// Stream is a connection whose bytes go to a handler. Its methods may only be called within events of its group.
+// Stream is the handler's view of its connection. Its methods may only be called within events of its group.
 // After Ended they do nothing.
 type Stream interface {
 	// Write queues a copy of b. Everything queued in a turn is sent at its end in one write; large amounts may be
 	// sent sooner. There is no limit, so the writer has to watch Backlog. After Close, or when the connection broke,
 	// b is dropped.
 	Write(b []byte)
-	// Backlog is how many queued bytes the socket has not accepted yet, with TLS partly counted as ciphertext. In an event loop it is 0
-	// until the socket is full. While it is not 0, a call of Drained follows, unless the stream ends.
+	// Backlog returns how many queued bytes the socket has not accepted yet, which may include TLS overhead. In an event loop it is 0
+	// until the socket is full. If it is not 0, Handler.Drained will be called later, unless the stream ends.
 	Backlog() int
 	// Pause stops or resumes reading. Bytes that were already read from the socket may still be received. Further bytes, and the peer's EOF
 	// or reset, are received after Pause(false).

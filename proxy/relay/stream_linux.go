@@ -45,12 +45,12 @@ type loopStream struct {
 	finished        bool // closed, and Ended was called
 }
 
-// begin adds s to the loop.
-func (s *loopStream) begin(begin func(Stream) Handler, unread leftOver, registered bool) {
+// begin adds s to the loop. registered says that the loop's epoll instance already watches the socket.
+func (s *loopStream) begin(newHandler func(Stream) Handler, unread leftOver, registered bool) {
 	l := s.group.loop
 	set := &l.streams
 	s.group.streams++
-	s.group.register() // It may have been released while the stream was on its way.
+	s.group.register() // The group may have been released since the stream was given to it.
 	if n := len(set.free); n > 0 {
 		s.slot = set.free[n-1]
 		set.free = set.free[:n-1]
@@ -63,7 +63,7 @@ func (s *loopStream) begin(begin func(Stream) Handler, unread leftOver, register
 		s.tls.useBuffersOf(l)
 	}
 	s.lastReceived = l.now
-	s.handler = begin(s)
+	s.handler = newHandler(s)
 	op := unix.EPOLL_CTL_ADD
 	if registered {
 		op = unix.EPOLL_CTL_MOD

@@ -9,7 +9,9 @@ import (
 	"time"
 )
 
-// [Group] and [Stream] for systems without event loops. Each group has a lock, and each stream a reading and a writing goroutine.
+// This file implements [Group] and [Stream] for systems without event loops. A stream is a connection that passes its bytes to a [Handler].
+// The callbacks (events) of all streams in a group must run one at a time. Here a lock for each group ensures that, and each stream has a
+// reading and a writing goroutine.
 
 // portableGroups are the groups of a relay.
 type portableGroups struct {
@@ -267,7 +269,7 @@ func (s *portableStream) received(b []byte, readErr error) (readOn bool) {
 		g.endTurn()
 	}
 	if readErr == nil && s.paused && s.broken {
-		readErr = s.err // what the peer sent before is not wanted any more
+		readErr = s.err // A paused stream has failed, so drop its remaining input.
 	}
 	switch readErr = truncationAsEOF(readErr); {
 	case readErr == nil:

@@ -11,17 +11,17 @@ import (
 
 // How an event loop keeps its backlogs, the bytes that sockets have not accepted yet, within the memory budget.
 //
-// A pair normally reads first, and keeps what the other socket does not accept. Once backlogs have used up their share, each direction is
-// throttled: it reads a small piece, and only when the other socket will accept it. TCP flow control keeps the rest with the sender.
+// A pair is a client's socket and its endpoint's socket. It normally reads from one socket, and buffers what the other does not accept.
+// When memory for backlogs is scarce, each direction is throttled: it waits until the destination is writable, and then reads a small
+// piece. TCP flow control keeps the rest with the sender.
 //
-// A throttled direction waits for its own two sockets and never for the budget. So peers that do not read cannot hold up others, and no
-// fair queue is needed.
+// A throttled direction waits only for its own two sockets, never for the budget. A peer that does not read therefore delays nobody else.
 
 const (
 	// throttledRead is the size of a throttled read, unless one TLS record is larger.
 	throttledRead = 8 << 10
-	// throttledUnsent is how many unsent bytes the kernel accepts from a throttled direction. It reports a socket as writable below
-	// half of that (tcp_stream_memory_free in Linux), so the next piece fits.
+	// throttledUnsent is how many unsent bytes the kernel accepts from a throttled direction. Linux reports the socket as writable only
+	// while less than half of them are queued (tcp_stream_memory_free). A writable socket thus has space for one throttled read.
 	throttledUnsent = 2 * throttledRead
 )
 
@@ -111,8 +111,8 @@ func (p *loopPair) wholeRecordsSize(s *side) int {
 	return 0
 }
 
-// receiveWindowOpen reports whether the receive window of a socket is certainly open. A few unread bytes can close it, because they pin
-// the whole kernel buffer in which they came. Linux closes it only when half of the socket's memory is in use (__tcp_select_window).
+// receiveWindowOpen reports whether the receive window of a socket is certainly open. Linux closes the window only when half of the
+// socket's memory is in use (__tcp_select_window). Even a few unread bytes can use that much, because they pin a whole kernel buffer.
 func receiveWindowOpen(fd int) bool {
 	var info struct{ used, limit uint32 } // SK_MEMINFO_RMEM_ALLOC and SK_MEMINFO_RCVBUF
 	size := uint32(unsafe.Sizeof(info))
@@ -130,7 +130,7 @@ func (p *loopPair) unthrottle(i int) {
 	}
 }
 
-// resumeThrottled ends the throttling of a pair that has had no event since memory was scarce.
+// resumeThrottled unthrottles both sides, and schedules a read. [loop.sweep] calls it when memory is no longer scarce.
 func (p *loopPair) resumeThrottled() {
 	for i := range p.sides {
 		if p.sides[i].throttled {
@@ -141,5 +141,5 @@ func (p *loopPair) resumeThrottled() {
 	}
 }
 
-// writable reports whether a write would not wait. If it would, the kernel reports the change to epoll.
+// writable reports whether the socket accepts bytes now. If not, epoll gets an event when it does.
 func writable(fd int) bool { return rawReady(fd, unix.POLLOUT) }

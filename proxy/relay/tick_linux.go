@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The periodic work of an event [loop], which is due once a tick (100 ms). Work that grows with the number of pairs is spread over several
-// turns (iterations) of the loop. An idle loop skips ticks.
+// The periodic work of an event [loop], which is due once a tick (100 ms). It includes the timeouts of pairs (relayed connections), and
+// the sweep, a housekeeping pass over all pairs. Both are spread over several turns (iterations) of the loop. An idle loop skips ticks.
 
 const (
 	// sweepTicks is how many ticks [loop.sweep] takes to visit all pairs.
@@ -17,7 +17,7 @@ const (
 
 // wakeTime returns when the loop needs a turn even without an event, or the zero time if it never does.
 func (l *loop) wakeTime() time.Time {
-	// Only a tick updates the load and the budget charges that other goroutines see, so they must be up to date before the ticks stop.
+	// Each tick publishes the loop's load and memory charges to other goroutines. Ticks must not stop while those values are stale.
 	upToDate := l.load.Load() == 0 && l.backlogs.Settled()
 	if l.isEmpty() && upToDate {
 		return time.Time{}
@@ -48,8 +48,8 @@ func (l *loop) beginTick() {
 	l.backlogs.Settle()
 	l.tickGroups(elapsedTicks)
 	l.stopUnusedCoroutines()
-	// The load is in thousandths. Setting up connections does not count: it has a lower priority and is soon over, but pairs that it had
-	// pushed to other loops would stay there.
+	// The load is the busy share of the time, in thousandths. A high load moves pairs to other loops, where they stay. Setting up
+	// connections is no reason for that, because it has a lower priority and is soon over, so its time is left out.
 	l.load.Store(int32(max(l.busy-l.setupTime, 0) * 1000 / (time.Duration(elapsedTicks) * tick)))
 	l.worked.Add(int64(l.busy))
 	l.busy, l.setupTime, l.lastTick = 0, 0, l.now
@@ -58,7 +58,7 @@ func (l *loop) beginTick() {
 	l.regather(elapsedTicks)
 }
 
-// sweepShare returns how many of n slots the sweep has to visit after elapsedTicks.
+// sweepShare returns how many of the n entries of loop.pairs the sweep has to visit after elapsedTicks.
 func sweepShare(n int, elapsedTicks int64) int {
 	return min((n/sweepTicks+1)*int(min(elapsedTicks, maxIdleTicks)), n)
 }
@@ -78,14 +78,14 @@ func (l *loop) continueTick() {
 func (l *loop) endOverdue() {
 	batch := takeFirst(&l.overdue, perTurn)
 	for _, p := range batch {
-		if l.isRelaying(p) { // Otherwise it has ended, or gets onto a wheel when it is carried again.
+		if l.isRelaying(p) { // Otherwise it has ended, or is scheduled again when a loop resumes relaying it.
 			p.endIfDue()
 		}
 	}
 	clear(batch)
 }
 
-// endIfDue checks the times again, because bytes may have come since the wheel found the pair.
+// endIfDue handles the pair's timeout. It checks the deadline again, because bytes may have arrived since the timer fired.
 func (p *loopPair) endIfDue() {
 	l := p.owner()
 	switch due := p.nextDeadline(); {

@@ -5,16 +5,17 @@ import (
 	"slices"
 )
 
-// delayedTicket holds back the session ticket for a TLS 1.3 client. crypto/tls sends the ticket in the handshake, but OpenSSL reads it only
-// together with later data. A device that sends a message and closes without reading would leave the ticket unread. Its kernel would then
-// reset the connection, and discard what it has not sent yet.
+// delayedTicket holds back a TLS 1.3 session ticket until there is data to send with it.
+//
+// crypto/tls sends the ticket at the end of the handshake, but OpenSSL reads it only when the application reads. Some devices send a
+// message and close without reading. With an unread ticket, the device's kernel would reset the connection and drop its unsent bytes.
 type delayedTicket struct {
 	expected bool   // the next write ends with the ticket
 	record   []byte // the ticket's TLS record, while it is held back
 }
 
-// DelayTicket makes [Relay.Handshake] hold back the session ticket of TLS 1.3 until the first write after it, which must
-// come before [Relay.Add]. It has no effect in the portable implementation.
+// DelayTicket makes [Relay.Handshake] hold back the TLS 1.3 session ticket until the first write after the handshake. That write must come
+// before [Relay.Add]. DelayTicket has no effect on a connection outside an event loop.
 func (c *Conn) DelayTicket() {
 	if c.tcp == nil {
 		c.ticket = new(delayedTicket)

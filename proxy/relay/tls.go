@@ -9,8 +9,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// TLS is a TLS connection whose records package record handles after the handshake. It replaces the tls.Conn, which would hold 4 KiB for as
-// long as the connection lives. Like a [Conn] it is blocking until it is given to [Relay.Add]. Reads and writes must not overlap.
+// TLS is a TLS connection after its handshake. A tls.Conn would hold 4 KiB for as long as the connection lives. To save that memory,
+// crypto/tls only performs the handshake, and package record then encrypts and decrypts with the same keys.
+//
+// Like a [Conn], it is blocking until it is given to [Relay.Add]. Reads and writes must not overlap.
 type TLS struct {
 	*Conn
 	rec   *record.State
@@ -23,12 +25,12 @@ type TLS struct {
 // for less. 0 means a size that suits most devices.
 func (c *Conn) LimitRecords(payload int) { c.maxPayload = uint16(payload) }
 
-// UseStdRecords leaves all encrypted records of c to crypto/tls, and collects none of its secrets. It must be called before
-// [Relay.Handshake] or [Relay.ClientHandshake]. A pair or stream with such a connection cannot be detached.
+// UseStdRecords makes c keep using crypto/tls after the handshake, so that its keys are never extracted. It must be called before
+// [Relay.Handshake] or [Relay.ClientHandshake]. Such a connection cannot be detached, for example to hand it to the next process.
 func (c *Conn) UseStdRecords() { c.stdRecords = true }
 
-// ExpectHandshake says that the setup of c, which comes from [Acceptor.Accept], will call [Relay.Handshake]. An event loop then queues c
-// for its handshake before the setup begins, which saves a waiting coroutine. It must be called before [Relay.Go].
+// ExpectHandshake announces that [Relay.Handshake] will be called for c. If handshakes have to queue, c can then wait without occupying a
+// coroutine. Call it between [Acceptor.Accept] and [Relay.Go].
 func (c *Conn) ExpectHandshake() { c.socket.expectsHandshake = true }
 
 // Handshake performs the server's part of a TLS handshake over c, within the deadline of c. The returned connection replaces c. It is a
@@ -67,9 +69,9 @@ func (r *Relay) Handshake(c *Conn, config *tls.Config, beforeFull func() error) 
 	return &StdTLS{Conn: std, limit: limit}, state, nil
 }
 
-// ClientHandshake performs the client's part of a TLS handshake over c, like [Relay.Handshake]. With TLS 1.3 it returns
-// a *tls.Conn, which [Relay.Add] and [Group] replace as soon as it has received payload. After [Conn.UseStdRecords]
-// it always returns a *tls.Conn, which is never replaced.
+// ClientHandshake performs the client's part of a TLS handshake over c, like [Relay.Handshake]. With TLS 1.3 it returns a *tls.Conn,
+// because only crypto/tls can store the session tickets that follow the handshake. [Relay.Add] and [Group] switch to package record once
+// payload has arrived. After [Conn.UseStdRecords], the result is always a *tls.Conn, and there is no switch.
 func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	if len(r.loops) == 0 {
 		std := tls.Client(c, config)

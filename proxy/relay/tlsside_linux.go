@@ -2,9 +2,13 @@ package relay
 
 import "github.com/mqedge/mqedge/proxy/relay/record"
 
-// tlsSide is the TLS state of a socket in an event loop. Package record handles TLS 1.2 and 1.3, except for CBC suites. Otherwise, and
-// after [Conn.UseStdRecords], crypto/tls handles the records, but never touches the socket. It reads the bytes that the loop puts into
-// under.unread until it gets errNoData. Either way, encrypted output is staged in loop.staged, and the caller sends it.
+// tlsSide encrypts and decrypts the TLS records of one socket in an event loop. It uses one of two implementations:
+//
+//   - Package record handles TLS 1.2 and 1.3, except for CBC suites.
+//   - crypto/tls handles the rest, and everything after [Conn.UseStdRecords]. It never touches the socket. The loop puts the received bytes
+//     into under.unread, and crypto/tls reads them until it gets errNoData.
+//
+// Both append (stage) their encrypted output to loop.staged, and the caller sends it.
 type tlsSide struct {
 	records *record.State // nil if crypto/tls handles the records
 	std     *StdTLS
@@ -13,8 +17,10 @@ type tlsSide struct {
 	charged int32 // bytes charged to the memory budget for an incomplete record
 }
 
-// newRecordSide returns a side with a copy of rec, which must not be used any more. Side and copy share one allocation. A tlsSide alone is
-// so small that it would be scattered among the garbage of handshakes, and fragmentation would triple its cost.
+// newRecordSide returns a tlsSide with a copy of rec. The caller must not use rec afterwards.
+//
+// The tlsSide and the copy share one allocation. Allocated alone, the small tlsSide would be scattered among the garbage of handshakes, and
+// heap fragmentation would triple the memory that it takes.
 func newRecordSide(rec *record.State) *tlsSide {
 	both := &struct {
 		side  tlsSide
@@ -50,8 +56,8 @@ func (t *tlsSide) useBuffersOf(l *loop) {
 	}
 }
 
-// open decrypts b, the bytes that side i sent, and forwards the payload in as few writes as possible. readErr is the
-// error that follows b. It returns the error that follows the payload.
+// open decrypts b, which was read from src, and forwards the payload in as few writes as possible. i is the index of src in p.sides, and
+// readErr is the error of that read, if any. open returns the error that ends the TLS stream, or else readErr.
 func (p *loopPair) open(src *side, i int, b []byte, readErr error) error {
 	if src.tls.records == nil {
 		return p.openStd(src, i, b, readErr)

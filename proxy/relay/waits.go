@@ -2,8 +2,7 @@ package relay
 
 import "time"
 
-// Waits is how long the setup of a connection, the function given to [Relay.Go], has waited for the network. The rest of its time was spent
-// on this host.
+// Waits is how long the setup of a connection has waited for the network. The setup is the function that was given to [Relay.Go].
 type Waits struct {
 	Peer    time.Duration // waiting for the client
 	Dialled time.Duration // waiting for endpoints that the setup has dialled

@@ -5,7 +5,8 @@ import (
 	"sync"
 )
 
-// wheelSlots gives the wheel a range of 102 s, with one slot for each tick of 100 ms. A later deadline is checked early and rescheduled.
+// wheelSlots gives the wheel a range of 102 s, with one slot for each tick of 100 ms. Deadlines beyond that range are checked early, and
+// scheduled again.
 const wheelSlots = 1024
 
 // wheel is a coarse timer wheel, which replaces a timer for each connection. An element is scheduled for the earliest tick at which it
@@ -48,7 +49,7 @@ func (w *wheel[P]) link(p P, at int64) {
 	w.unlink(p)
 	at = max(min(at, w.checkedUntil+wheelSlots-1), w.now+1)
 	if isDistant := at > w.now+2*idleWakeTicks; isDistant {
-		// Most distant deadlines never expire, because activity postpones them. So round down to a tick at which an idle loop wakes anyway.
+		// Activity usually postpones a distant deadline, so it is not worth a wake-up. Round down to a tick at which the loop wakes anyway.
 		at -= at % idleWakeTicks
 	}
 	t.slot = int32(at % wheelSlots)
@@ -116,7 +117,7 @@ func (w *wheel[P]) advanceSome(now int64, n int) (more bool) {
 	defer w.mu.Unlock()
 	var none P
 	w.now = now
-	// After a pause longer than the wheel's range, visit every slot except that of the next tick, which takes the rescheduled elements.
+	// After a pause longer than the wheel's range, go around only once. Skip the slot of the next tick, which takes rescheduled elements.
 	for w.checkedUntil = max(w.checkedUntil, now-wheelSlots+1); w.checkedUntil < now; w.checkedUntil++ {
 		for head := &w.slot[(w.checkedUntil+1)%wheelSlots]; *head != none; n-- {
 			if n == 0 {

@@ -6,9 +6,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// yieldToNetpoller blocks until Go's netpoller has run, which wakes the event loops that wait there and have events. runtime.Gosched would
-// not do, because the scheduler polls the network only when nothing is runnable. So this function waits for an eventfd that it signals
-// itself. Without a free descriptor, it returns at once.
+// yieldToNetpoller blocks until Go's netpoller has run. Event loops wait in the netpoller, so a busy goroutine calls this to let them wake.
+//
+// It signals an eventfd, and then waits for the netpoller to report that event. runtime.Gosched is not enough, because the scheduler polls
+// the network only when nothing is runnable. If no file descriptor is free, yieldToNetpoller returns at once.
 func yieldToNetpoller() {
 	fd, err := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
 	if err != nil {
