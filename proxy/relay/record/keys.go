@@ -78,7 +78,7 @@ func (s suite) expand(secret *[maxSecretLen]byte, label string, n int) []byte {
 // half has the secret and the sequence number of one direction.
 type half struct {
 	secret [maxSecretLen]byte // the traffic secret; in TLS 1.2 the key
-	iv     [nonceLen]byte     // survives DropKeys, because deriving it is half the cost of the next record; in TLS 1.2 the salt
+	iv     [nonceLen]byte     // in TLS 1.2 the salt; DropKeys keeps it, which halves the cost of the next record
 	limit  uint16             // the maximum payload of a sent record; it is here because it fits into padding
 	seq    uint64             // the sequence number of the next record
 }
@@ -102,7 +102,7 @@ type keys struct {
 // protection is the AEAD of one direction.
 type protection struct {
 	aead cipher.AEAD // nil until needed
-	// Scratch buffers: on the stack, each call would allocate them, as they are passed to an interface.
+	// Scratch buffers. As local variables they would escape through aead, and be allocated for each record.
 	nonce          [nonceLen]byte
 	additionalData [additionalLen]byte // only in TLS 1.2
 	suite          suite

@@ -81,11 +81,12 @@ func (s *State) LimitPayload(n int) {
 	s.write.limit = uint16(n)
 }
 
-// SkipWritten sets the write sequence number to the number of records that crypto/tls has encrypted with the write secret, and returns that
-// number. written is what crypto/tls wrote last: any number of complete records, which may include those of the handshake.
+// SkipWritten advances the write sequence number past the records, such as session tickets, that crypto/tls has already encrypted with the
+// write secret. It returns their number. written is the latest output of crypto/tls, and may include records of the handshake.
 //
-// It tries to decrypt the last record with the sequence numbers 0 to 8, and returns 0 if none fits or the record is incomplete. That does
-// not prove that nothing was written. Without other proof, such as [EndsInHandshake], s must not be used then, because nonces could repeat.
+// crypto/tls does not reveal its sequence number, so SkipWritten tries to decrypt the last record with the numbers 0 to 8. It returns 0 if
+// none fits or the record is incomplete. After 0, s may be used only if [EndsInHandshake] or other evidence proves that nothing was
+// written. Otherwise nonces could repeat.
 func (s *State) SkipWritten(written []byte) int {
 	var record []byte
 	for len(written) >= HeaderLen {
@@ -123,8 +124,8 @@ func EndsInHandshake(suiteID uint16, handshakeSecret, written []byte) bool {
 }
 
 // ContinueClient takes over a TLS 1.3 client's connection, after crypto/tls has received and sent the given numbers of records under the
-// secrets of s. It reports whether last, the record received last, decrypts to payload. If not, s must not be used. Session tickets that
-// follow are ignored.
+// secrets of s. As a check, it decrypts last, the most recently received record, and reports whether that yields application data. If not,
+// s must not be used. Session tickets that arrive later are ignored.
 func (s *State) ContinueClient(received, sent uint64, last []byte) bool {
 	s.read.seq, s.write.seq, s.acceptsTickets = received-1, sent, true
 	payload, _ := s.open(nil, last)

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Saved is a copy of a [State] for the next process in an upgrade. It contains secrets. Fields are only ever added, because the other
-// process may be another version.
+// Saved is a copy of a TLS connection's [State], with which the next process continues the connection after an upgrade of mqedge. It
+// contains secrets. Fields are only ever added, because the other process may be another version.
 type Saved struct {
 	TLS12       bool // otherwise it is TLS 1.3
 	Cipher      uint8
@@ -55,7 +55,7 @@ func (h *half) save(s suite) SavedKey {
 
 var errSaved = errors.New("record: the saved state is invalid, or of a version that is not supported")
 
-// Restore returns the State that was saved. Its keys are derived with the first record, as after [State.DropKeys].
+// Restore returns the State that was saved. It derives its keys when it first needs them, as after [State.DropKeys].
 func Restore(v Saved) (*State, error) {
 	if fips140.Enforced() {
 		return nil, errFIPS

@@ -26,8 +26,9 @@ func (s *State) Seal(dst, payload []byte) []byte {
 	return dst
 }
 
-// Divide decrypts a TLS 1.3 record that crypto/tls has written, and appends its content as smaller records; see [State.LimitPayload]. s
-// must have the record's secret for both reading and writing. It returns false, and appends nothing, if the record has another secret.
+// Divide splits a TLS 1.3 record that crypto/tls has written, for a peer that needs small records ([State.LimitPayload]). It decrypts the
+// record, and appends the encrypted pieces to dst. s must use the same secret for reading and writing. If the record was encrypted with
+// another secret, Divide appends nothing and returns false.
 //
 // The new records reuse the nonces of the originals. So pass every record of that secret to Divide, in order, and never send an original.
 func (s *State) Divide(dst, record []byte) ([]byte, bool) {

@@ -11,14 +11,14 @@ import (
 	"math"
 )
 
-// What differs in TLS 1.2. Sections are those of RFC 5246, unless another RFC is named.
+// This file has the parts of the record layer in which TLS 1.2 differs from TLS 1.3. Section numbers refer to RFC 5246 by default.
 
 const (
 	masterSecretLen = 48 // section 8.1
 	randomLen       = 32 // section 7.4.1.2
 
-	// The nonce of AES-GCM is a salt of 4 bytes, which is part of the keys, and 8 bytes in each record, for which the
-	// sequence number is used (RFC 5288 section 3).
+	// The nonce of AES-GCM has two parts (RFC 5288 section 3). The salt is derived with the keys. The explicit part is sent in each record,
+	// and seal12 uses the sequence number for it.
 	saltLen     = 4
 	explicitLen = 8 // ChaCha20-Poly1305 has no explicit part, and its nonce is as in TLS 1.3 (RFC 7905 section 2)
 
@@ -126,8 +126,8 @@ func (p *protection) additional(seq uint64, header []byte, n int) []byte {
 
 var errShort = errors.New("record: too short for a nonce and a tag")
 
-// seal12 appends one record. Sequence numbers must not wrap (section 6.1), and there is no key update, so the last one is
-// used to end the connection.
+// seal12 appends one record. Sequence numbers must not wrap (section 6.1), and TLS 1.2 cannot update its keys. So at the last
+// sequence number, seal12 sends a fatal alert instead.
 func (s *State) seal12(dst []byte, typ byte, content []byte) []byte {
 	if s.write.seq == math.MaxUint64 {
 		s.writeClosed = true
