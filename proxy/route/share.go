@@ -45,7 +45,7 @@ func (s Share) Percent() float64 {
 	return float64(s) / float64(All/100)
 }
 
-// span is the range of [position] values that a rule's share covers, excluding to. The zero span covers all clients.
+// span is the range [from, to) of [position] values that a rule's share covers. The zero span covers all clients.
 type span struct{ from, to Share }
 
 func (s span) has(c *Client) bool {

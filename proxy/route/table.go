@@ -22,7 +22,7 @@ type Condition[T any] interface {
 	Match(value T) bool
 }
 
-// Rule holds the conditions of one route. A client matches if it meets all of them. All clients meet a nil condition, and empty Protocols.
+// Rule holds the conditions of one route. A client matches if it meets all of them. A nil or empty field sets no condition.
 type Rule struct {
 	Protocols  []string // the client must use one of them
 	Source     Condition[netip.Addr]
@@ -32,21 +32,22 @@ type Rule struct {
 	Username   Condition[string]
 	Host       Condition[string] // normalised by HostName
 	Path       Condition[string]
-	Share      Share  // the part of the matching clients that the rule applies to; 0 = all; None = nobody
+	Share      Share  // the percentage of the matching clients that the rule applies to; 0 = not set, so all; None = nobody
 	Group      string // rules with the same Group get consecutive, disjoint shares; see NewTable
 }
 
 // Table holds the rules of a listener, in the order in which they are tried.
 type Table struct {
 	rules        []Rule
-	shares       []span // for each rule, the clients that its share covers
+	shares       []span // for each rule, the positions that its share covers; zero if it has no share
 	hasShares    bool   // some rule has a share
 	hosts, paths bool   // some rule has a condition on the host, or on the path
 }
 
-// NewTable returns a table of these rules, which must not change any more. Each client is hashed to a [position] between 0 and 100 %. In a
-// group, the shares 10 % and 20 % cover the positions from 0 to 10 % and from 10 to 30 %. So raising the last share only adds clients to
-// it, and takes none from the other shares.
+// NewTable returns a table of these rules, which must not change any more.
+//
+// Each client is hashed to a [position] between 0 and 100 %, and each share covers a range of positions. For example, the shares 10 % and
+// 20 % in one group cover 0 to 10 % and 10 to 30 %. So raising a group's last share takes no clients from its other shares.
 func NewTable(rules []Rule) *Table {
 	t := &Table{rules: rules, shares: make([]span, len(rules))}
 	ends := make(map[string]Share) // where the next share of each group begins
@@ -99,8 +100,8 @@ func (t *Table) ReadsPaths() bool { return t.paths }
 // ReadsRequests reports whether some rule has a condition on the host or the path.
 func (t *Table) ReadsRequests() bool { return t.hosts || t.paths }
 
-// Candidates returns every result that Find can have for the HTTP requests of a connection, whose hosts and paths are not known yet. That
-// may include -1. With anySource, their source addresses are not known either, as behind a load balancer.
+// Candidates returns every index that Find could return for the future HTTP requests of a connection, whatever their hosts and paths. The
+// list may include -1. With anySource, the requests may also have any source address, as behind a load balancer.
 func (t *Table) Candidates(c *Client, anySource bool) []int {
 	var found []int
 	client := c.normalised()
@@ -160,7 +161,6 @@ func (t *Table) MeetsAllButServerName(rule int, c *Client) bool {
 	return t.rules[rule].ServerName != nil && others.meets(&client) && t.shares[rule].has(&client)
 }
 
-// normalised returns a copy of the client with [HostName] applied to its host names.
 func (c *Client) normalised() Client {
 	client := *c
 	client.ServerName, client.Host = HostName(c.ServerName), HostName(c.Host)
