@@ -7,12 +7,12 @@ import "time"
 const (
 	NotMQTT     = "not_mqtt"         // mqedge does not read MQTT on this connection.
 	NotEnabled  = "not_enabled"      // The upstream does not move clients live.
-	NotKept     = "connect_not_kept" // The client connected while its upstream did not move clients live.
+	NotKept     = "connect_not_kept" // The client's CONNECT was not stored, because live moves were off when it connected.
 	Unsupported = "unsupported"      // The operating system, the cipher suite or the TLS record layer does not allow it.
 	Busy        = "busy"             // The connection is being set up, moved, closed or passed to another process.
 	NoEndpoint  = "no_endpoint"      // No other endpoint is available.
 	LocalLimit  = "local_limit"      // This process is short of memory or open files.
-	MidPacket   = "mid_packet"       // A long packet is in transit. No endpoint has got CONNECT, so a later attempt may succeed.
+	MidPacket   = "mid_packet"       // A long packet is in transit. No CONNECT was sent yet, so a later attempt may succeed.
 
 	// TerminateChanged says that websocket.terminate was turned on or off after the client had connected.
 	TerminateChanged = "terminate_changed"
@@ -22,16 +22,15 @@ const (
 
 // These are copies of the reasons in package takeover that callers of [Conn].Move have to tell apart.
 const (
-	Refused        = "refused"         // Every endpoint that got the client's CONNECT has refused it.
-	Unreachable    = "unreachable"     // No endpoint has got the client's CONNECT.
+	Refused        = "refused"         // Every endpoint that received the client's CONNECT has refused it.
+	Unreachable    = "unreachable"     // The client's CONNECT could not be sent to any endpoint.
 	SlowClient     = "slow_client"     // The old endpoint's response waits behind data that the client has not read yet.
 	SessionMissing = "session_missing" // No endpoint has accepted the client, and at least one has not found its session.
 	SessionEnded   = "session_ended"   // The takeover has ended a session with expiry 0, as it does in EMQX 6.
 	OldNodeSilent  = "old_node_silent" // The old endpoint has not responded.
 )
 
-// Prospect supplements a client's obstacle. It says whether a live move would put the session at risk, and which change of the
-// configuration would help.
+// Prospect says whether a live move would put a client's session at risk, and which change of the configuration would help it to move.
 type Prospect struct {
 	// Transient is set if the client could move, but its session has expiry 0 at the endpoint, so a move may end it. See [SessionEnded].
 	Transient bool
@@ -49,20 +48,20 @@ const (
 	TerminationUseless        Termination = iota // It would not help.
 	TerminationSuffices                          // The client could move, with the upstream's current live_move settings.
 	TerminationMakesTransient                    // The client could move, but its session would be transient; see [Prospect].
-	TerminationNeedsKeys                         // The upstream would also need a further key of live_move.
+	TerminationNeedsKeys                         // The upstream would also need another live_move setting; see [Remedy].
 )
 
-// Remedy is what a client needs to move live. Grace, Translate and SessionExpiry name configuration keys under the upstream's live_move.
-// Each of these keys needs or implies the keys before it.
+// Remedy is what a client needs to move live, usually a setting under the upstream's live_move. Each of these settings needs or implies
+// the ones listed before it.
 type Remedy uint8
 
 // The remedies.
 const (
-	NoRemedy Remedy = iota
-	Grace
-	Translate
-	SessionExpiry
-	Reconnect // The upstream has the key, but the client connected before it was set.
+	NoRemedy      Remedy = iota
+	Grace                // live_move.grace, a minimum for the session expiry and the will delay
+	Translate            // live_move.translate, which presents MQTT 3 clients to the endpoint as MQTT 5 clients
+	SessionExpiry        // live_move.session_expiry, the expiry for the persistent sessions of translated clients
+	Reconnect            // The upstream has the setting, but the client connected before it was made.
 )
 
 // MoveOutcome is what became of a client in [Conn].Move.

@@ -16,12 +16,12 @@ import (
 type Conn interface {
 	// Info describes the connection as it is now. It does not allocate, because it is called for a million connections at a time.
 	Info() Info
-	// Traits returns the values that filters and blocks match on. A load balancer's connection that carries many clients' requests has no
-	// address. A response or call has at most the client address that a load balancer has named, because its connection has the rest.
+	// Traits returns the values by which an operator can select or block the client. The address is missing if a load balancer uses the
+	// connection for many clients. For a single response or call, only the address is set, and only if a load balancer has named it.
 	Traits() group.Client
 	// Destination returns the upstream that the client would reach if it reconnected now. That is empty if the client would be refused, if
-	// its listener has been removed, or if Info has no upstream. routedByShare says whether a route with a share (a percentage of clients)
-	// applies to the client, or did so when it connected or at an earlier call of Destination.
+	// its listener has been removed, or if Info has no upstream. routedByShare says whether a route for a percentage of the clients
+	// matches this client, or has matched it when it connected or at an earlier call of Destination.
 	Destination() (upstream string, routedByShare bool)
 	// Misplaced reports whether the client might reach another endpoint of its upstream if it reconnected now. It is false if the client's
 	// hash key maps to its current endpoint.
@@ -32,7 +32,7 @@ type Conn interface {
 	// request may take the given time. If Close is called several times, the earliest deadline applies. A client whose certificate is
 	// revoked is closed at once. Close does not wait.
 	//
-	// A live move in progress gets the same time, but at least half a second, and tries no further endpoint. After that, its pending login
+	// A Move in progress gets the same time, but at least half a second, and tries no further endpoint. After that, its pending login
 	// is reset, and then the client is disconnected.
 	Close(reason string, within time.Duration)
 	// Obstacle returns why the client cannot move live, that is, to another endpoint without reconnecting. It returns "" if the client can.
@@ -61,7 +61,7 @@ type Info struct {
 	Listener string
 	Since    time.Time // When the connection was accepted.
 
-	// Endpoint is an address. Both are empty while the connection is being set up, and if each request or call is balanced separately.
+	// The upstream's name and the endpoint's address. They are empty during the setup, and if each request or call is balanced separately.
 	Upstream, Endpoint string
 	// Calls is set for gRPC connections. A shutdown keeps them until all other connections have ended.
 	Calls bool
@@ -77,8 +77,8 @@ type Info struct {
 	Persistent bool
 	// Expiry is how long that session outlives the connection. It is zero if no end is known.
 	Expiry time.Duration
-	// Key recognises the client when it connects again. It is a hash of the client id that it chose, or else of its IP address. All edges compute
-	// the same key.
+	// Key recognises the client when it connects again. It is a hash of the client id that it chose, or else of its IP address. All edges
+	// compute the same key.
 	Key uint64
 }
 
@@ -98,7 +98,6 @@ type Arrival struct {
 // values are sent to other processes and edges, so they must not change.
 type Session uint8
 
-// The values of Session.
 const (
 	Untold Session = iota // Unknown: the client asked for no session, speaks MQTT 3.1, was refused, or was adopted in an upgrade.
 	Resumed
