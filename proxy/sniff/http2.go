@@ -26,10 +26,10 @@ const (
 	hpackTableSize   = 4096
 )
 
-// maxStart is the longest stream that [StartOf] accepts. A client may fill its first flow-control window of 64 KiB before its SETTINGS ACK.
+// maxStart is how many bytes [StartOf] accepts. A client may send 64 KiB of request data before it acknowledges the server's SETTINGS.
 const maxStart = 128 << 10
 
-// PrefaceComplete reports whether b has the preface of HTTP/2, or enough to show that it begins with something else.
+// PrefaceComplete reports whether b is long enough to tell if the connection begins with [Preface].
 func PrefaceComplete(b []byte) bool {
 	return len(b) >= len(Preface) || !strings.HasPrefix(Preface, string(b))
 }
@@ -42,7 +42,7 @@ type HTTP2Start struct {
 	Invalid bool // the stream is not HTTP/2, or exceeds maxStart
 }
 
-// StartOf examines b, the stream so far.
+// StartOf examines b, all bytes that a client has sent so far, to tell gRPC from other HTTP/2.
 func StartOf(b []byte) (s HTTP2Start) {
 	rest, ok := bytes.CutPrefix(b, []byte(Preface))
 	if s.Invalid = !ok && PrefaceComplete(b) || len(b) > maxStart; !ok {
