@@ -9,20 +9,20 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// The memory budget measures how much memory is free. A buffer shows up there only once data has filled it, which is too late to refuse the
-// request. So a request sets aside the memory for its buffers ([budget.Budget.SetAside]) until they are filled, or certainly will not be.
+// mqedge refuses HTTP requests when its memory budget is used up. The budget measures the process's memory, but a buffer counts there only
+// once data has filled it. By then it is too late to refuse the request. So a request reserves ("sets aside") the memory for its buffers in
+// advance, with [budget.Budget.SetAside]. It ends the reservation when the buffers are filled, or are no longer needed.
 
 const (
 	// recordSize is the payload of a full TLS record.
 	recordSize = 16 << 10
-	// bulkSize is the minimum size of a read or write after which the buffers of that direction count as filled.
+	// After one read or write of at least bulkSize bytes, the buffers of that direction count as filled.
 	bulkSize = 8 << 10
 )
 
 // asideMemory tracks an amount that is set aside in the budget. Its methods may be called concurrently.
 type asideMemory struct{ bytes atomic.Int64 }
 
-// set replaces the amount.
 func (a *asideMemory) set(b *budget.Budget, n int64) {
 	if previous := a.bytes.Swap(n); previous != n {
 		b.SetAside(n - previous)
@@ -54,8 +54,8 @@ func (x *exchange) bufferSizes() bufferSizes {
 	return s
 }
 
-// adjustChargeForUpgrade is called when the connection becomes a WebSocket. From then on [upgradedBody.copy] charges its own buffers, so
-// the charge for the response's buffer is released. copy does not charge the TLS buffers, so memory is set aside for them.
+// adjustChargeForUpgrade is called when the connection becomes a WebSocket. It returns the response buffer's memory to the budget, because
+// [upgradedBody.copy] accounts for its own buffers. That method does not account for the TLS buffers, so memory is set aside for them.
 func (x *exchange) adjustChargeForUpgrade() {
 	b := x.conn.server.budget
 	x.shrinkCharge(copySize)

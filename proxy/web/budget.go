@@ -35,8 +35,8 @@ const (
 
 	retryAfter = "1" // seconds
 
-	// fewRequests is how many parallel requests of one connection may use the budget's whole share for requests. Further requests leave
-	// part of it free, so that a flood leaves capacity for other clients.
+	// A connection with more than fewRequests parallel requests may use only part of the budget for requests, so that a flood from one
+	// client leaves capacity for others.
 	fewRequests = 8
 	// maxBudgetWait limits each wait for the budget: for the request itself, and again for its connection to an endpoint.
 	maxBudgetWait = 3 * time.Second
@@ -45,7 +45,7 @@ const (
 )
 
 // takeOrWait charges cost, and reports whether it fits. It waits for capacity, unless the connection has many requests or its previous
-// request was refused. That exception exists because an HTTP/2 connection is hardly read while its requests wait; see [streamGate].
+// request was refused. Waiting would stall such a connection, because [streamGate] pauses its reads while requests are not charged yet.
 func (x *exchange) takeOrWait(cost budget.Amount) bool {
 	c := x.conn
 	b := c.server.budget
@@ -66,7 +66,8 @@ func (x *exchange) takeOrWait(cost budget.Amount) bool {
 	return fits
 }
 
-// charge charges the request's estimated memory, and reports whether it fits. [exchange.release] must follow in any case.
+// charge charges the request's estimated memory, and reports whether it fits. [exchange.release] must follow in any case. Memory for
+// buffers is also set aside (reserved), because the budget's measurements miss a buffer until data has filled it.
 func (x *exchange) charge() bool {
 	c, b := x.conn, x.conn.server.budget
 	x.manyParallel = c.refs.Load()-1 > fewRequests // One reference is the connection's own.

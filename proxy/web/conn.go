@@ -92,7 +92,7 @@ type Conn struct {
 	lease          balancer.Lease
 	upgradeRequest *http.Request         // nil unless upgraded
 	endless        map[*Endless]struct{} // responses in progress without a length
-	successor      Successor             // nil unless the connection has left the HTTP server
+	successor      Successor             // serves the connection after an Action.Take; otherwise nil
 	closeTimer     *time.Timer           // set by closeAfter
 	headBytes      int                   // HTTP/1: received bytes of the next request's head
 }
@@ -274,7 +274,7 @@ func (c *Conn) markBegun() bool {
 	return true
 }
 
-// noFirstRequest closes an HTTP/2 connection that has brought no request in time. net/http would give it the idle timeout.
+// noFirstRequest closes an HTTP/2 connection whose first request has not come in time. net/http would wait for the idle timeout.
 func (c *Conn) noFirstRequest() {
 	if c.markBegun() {
 		c.rejected(http.StatusRequestTimeout, reason.ClientTimeout, nil)
@@ -282,8 +282,8 @@ func (c *Conn) noFirstRequest() {
 	}
 }
 
-// beginRequest takes a reference for a request. It returns false if the connection is closed, because net/http may start the handler of an
-// HTTP/2 request even then.
+// beginRequest takes a reference for a request, or returns false if the connection is closed. With HTTP/2, net/http may start a handler
+// after the close.
 func (c *Conn) beginRequest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

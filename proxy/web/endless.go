@@ -14,8 +14,8 @@ import (
 // minGrace is the minimum time that [Endless.Close] gives a response to finish, because most responses without a length do end soon.
 const minGrace = 5 * time.Second
 
-// Endless is a response in progress that has no Content-Length, and so may never end, such as server-sent events. mqedge can end just this
-// response, for example to drain its endpoint. Its methods may be called concurrently, also after it has ended.
+// Endless is a response in progress that has no Content-Length, such as server-sent events. It could go on for ever, so mqedge must be able
+// to end it, for example to drain its endpoint. Its methods may be called concurrently, also after it has ended.
 type Endless struct {
 	Request            *http.Request // read-only
 	Since              time.Time     // when the request came
@@ -33,7 +33,7 @@ type Endless struct {
 	ended  bool
 }
 
-// Endless returns the responses in progress that may never end.
+// Endless returns the responses in progress that have no Content-Length.
 func (c *Conn) Endless() []*Endless {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,12 +11,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
-// minWaitForReset is how long a client must have waited before its disconnect means that it gave up on the response. A client that
-// disconnects sooner may not want a response at all, so its request should still be delivered.
+// minWaitForReset decides how [endpointConn.Close] treats an unanswered request whose client has disconnected. A client that has waited
+// this long has given up, so the connection is reset. A client that leaves sooner may not want a response at all, so the connection is
+// closed normally, and the request is still delivered.
 const minWaitForReset = time.Second
 
 // endpointConn is an HTTP/1 connection to an endpoint. If net/http closes it while a request is unanswered, Close sends a TCP reset. That
-// keeps an endpoint that hangs from acting on the request later, when the client may already have retried it.
+// keeps a hung endpoint from acting on the request later, when the client may already have retried it.
 type endpointConn struct {
 	*dial.Conn
 	guard            *panics.Guard

@@ -31,10 +31,10 @@ type exchange struct {
 	began    time.Time
 
 	charged                  int64       // The memory that the request has charged to the budget, in bytes.
-	manyParallel             bool        // The connection had more than fewRequests in progress.
+	manyParallel             bool        // The connection had many requests in progress, so this one gets less of the budget.
 	bodyAside, responseAside asideMemory // The part of the budget that is set aside for buffers that are still empty.
 
-	stall    stall
+	stall    stall         // Times out a body or a response that makes no progress.
 	client   access.Client // Zero until the access decision is made.
 	outgoing access.Outgoing
 

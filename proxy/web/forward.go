@@ -93,9 +93,8 @@ func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	r.Out.Host = edits.Host(r.Out.Host)
 }
 
-// rewriteLocation adapts the Location of an endpoint's redirect if the route has changed the path or the host. The client may not be able
-// to reach the host that the endpoint was given. A redirect to another scheme is left alone, because rewriting it would cause a redirect
-// loop.
+// rewriteLocation corrects the Location of a redirect if the route has changed the request's path or host. The endpoint builds Location
+// from the changed values, which may not work for the client. A redirect to another scheme is left alone, to avoid a redirect loop.
 func (x *exchange) rewriteLocation(r *http.Response, u *Upstream) {
 	location := r.Header.Get("Location")
 	switch {
@@ -107,7 +106,7 @@ func (x *exchange) rewriteLocation(r *http.Response, u *Upstream) {
 		if u.current.Load().Dialer.TLS != nil {
 			origin = "https://" + r.Request.Host
 		}
-		// Browsers take //name and /\name for another host, and ignore tabs in them. So such paths stay absolute URLs.
+		// Make the URL relative, unless browsers would read the path as a host: //name or /\name, even with tabs in between.
 		if path, ok := strings.CutPrefix(location, origin+"/"); ok && strings.IndexAny(path, "/\\\t") != 0 {
 			r.Header.Set("Location", "/"+path)
 		}

@@ -63,7 +63,7 @@ const (
 // goroutine writes frames at a time.
 type frameWatcher struct {
 	rejected func(status int, reason string, err error)
-	granted  func(n int)  // It is called for each WINDOW_UPDATE of the whole connection.
+	granted  func(n int)  // Gets the increment of each connection-level WINDOW_UPDATE.
 	expected atomic.Int32 // The handler's own 400 and 431 responses that the watcher has not seen yet.
 	decoder  *hpack.Decoder
 
@@ -165,8 +165,8 @@ func (w *frameWatcher) frameEnded() {
 	}
 }
 
-// violation describes the error code in a frame. If a header exceeds the limit by much, or in a single field, net/http does not
-// respond with status 431, but ends the connection with the same codes as for a malformed frame.
+// violation describes the error code of an RST_STREAM or GOAWAY frame. Two codes are ambiguous: net/http also sends them, instead of status
+// 431, if a header is far too large or has one oversized field.
 func violation(kind http2.FrameType, code http2.ErrCode) error {
 	mayBeTooLarge := kind == http2.FrameGoAway && (code == http2.ErrCodeProtocol || code == http2.ErrCodeCompression)
 	if mayBeTooLarge {

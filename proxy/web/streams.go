@@ -8,12 +8,13 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// net/http starts a goroutine for each HTTP/2 request as fast as it can read them. Each goroutine holds memory before its handler can
-// charge the request to the memory budget, or refuse it. So reading from a connection pauses while it has maxUncharged such requests.
+// net/http starts a goroutine for each HTTP/2 request as fast as it can read them. A request is "uncharged" until its handler has charged
+// it to the memory budget, or has refused it. A flood of uncharged requests could use up the memory. So mqedge stops reading from a
+// connection while it has maxUncharged of them.
 
 const (
 	maxUncharged = 2
-	// handlerDelay is how long a handler may take to start. net/http starts none for a request that it rejects.
+	// handlerDelay is how long to wait for a request's handler to start, before assuming that net/http has rejected the request.
 	handlerDelay = 250 * time.Millisecond
 )
 
@@ -26,14 +27,14 @@ type streamGate struct {
 	// Only the reader of the connection uses these:
 	header     []byte // The header of the next frame, as far as it has arrived.
 	skip       int    // How many bytes are still to come before that header.
-	lastStream uint32
+	lastStream uint32 // The stream id of the latest request.
 }
 
 func newStreamGate(u *uploads) *streamGate {
 	return &streamGate{uncharged: make(chan struct{}, maxUncharged), uploads: u, skip: len(http2.ClientPreface)}
 }
 
-// throttle must get all bytes from the client before net/http does. It blocks at a new request or a DATA frame that exceeds the limits.
+// throttle must see all bytes from the client before net/http does. It blocks until the new requests and DATA frames in p are allowed.
 func (g *streamGate) throttle(p []byte) {
 	for g != nil && len(p) > g.skip {
 		p = p[g.skip:]
@@ -56,8 +57,8 @@ func (g *streamGate) throttle(p []byte) {
 	}
 }
 
-// acquireToken waits until another uncharged request is allowed. If the client does not read a refusal, that request keeps its token until
-// the connection closes.
+// acquireToken waits until another uncharged request is allowed. A refused request keeps its token until its handler ends, which may take
+// until the connection closes if the client does not read.
 func (g *streamGate) acquireToken() {
 	for {
 		select {

@@ -16,7 +16,7 @@ import (
 // unread has the request and the bytes that were read after it. Take must not block. After an error the connection is closed.
 type Take func(unread []byte) (Successor, error)
 
-// Successor serves a connection after [Take]. The [Conn] passes closes on to it. Its methods are those of [relay.Pair].
+// Successor serves a connection after [Take]. Closing the [Conn] then calls these methods, which work as in [relay.Pair].
 type Successor interface {
 	Close(why relay.Reason)
 	CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration)

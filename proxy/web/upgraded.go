@@ -35,7 +35,7 @@ func (b *upgradedBody) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// guardedCopy is copy, and closes the connection after a panic.
+// guardedCopy calls b.copy. If that panics, it recovers and closes the connection.
 func (b *upgradedBody) guardedCopy(to io.Writer, from io.Reader) (copied int64, err error) {
 	if !b.conn.guarded(func() { copied, err = b.copy(to, from) }) {
 		return 0, panics.ErrRecovered
@@ -43,7 +43,7 @@ func (b *upgradedBody) guardedCopy(to io.Writer, from io.Reader) (copied int64, 
 	return copied, err
 }
 
-// copy is like [io.Copy]. It switches to a large buffer only while reads fill the small buffer, and the memory budget has capacity.
+// copy is like [io.Copy], but normally uses a small buffer. It borrows a large one while data arrives in bulk, if the memory budget allows.
 func (b *upgradedBody) copy(to io.Writer, from io.Reader) (copied int64, err error) {
 	memory := b.conn.server.budget
 	small, cost := make([]byte, idleCopySize), budget.Amount{Memory: copySize}

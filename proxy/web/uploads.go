@@ -8,34 +8,34 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// net/http buffers the request bodies of an HTTP/2 connection until the endpoints take them, up to the connection's flow-control window. It
-// returns the window for each byte that leaves that buffer. So the buffer holds the DATA bytes received, minus the WINDOW_UPDATEs sent.
+// net/http buffers the request bodies of an HTTP/2 connection until the endpoints take them. This file charges that buffer to the memory
+// budget. Its size is derived from the frames: DATA frames fill it, and net/http sends a WINDOW_UPDATE for the bytes that have left it.
 
 const (
-	// freeUpload is how many bytes may always be buffered, so that uploads continue at the pace of their endpoints. The request's own
-	// charge includes it. It covers a frame, and the 4 KiB that net/http collects before it sends a WINDOW_UPDATE.
+	// freeUpload is how many bytes may be buffered without a further charge, so that uploads continue even if the budget is full. Each
+	// request has paid for them already. They cover a frame, and the 4 KiB that net/http collects before it sends a WINDOW_UPDATE.
 	freeUpload = maxFrameSize + 8<<10
 	// uploadRetry is how often a connection that waits asks the budget again.
 	uploadRetry = 250 * time.Millisecond
 )
 
-// uploads charges the buffered request bodies of an HTTP/2 connection to the memory budget, as [budget.Backlog].
+// uploads tracks the buffered request bodies of one connection.
 type uploads struct {
-	budget  *budget.Budget
-	changed chan struct{} // Wakes await when fewer bytes are buffered, or the connection is closed.
+	budget *budget.Budget
+	wake   chan struct{} // Wakes await when fewer bytes are buffered, or the connection is closed.
 
 	mu           sync.Mutex
-	readBuffers  asideMemory // Set aside until a body has filled the connection's read buffers.
+	readBuffers  asideMemory // Reserves memory for the read buffers, until a body fills them and the budget can measure them.
 	buffered     int64
 	windowOpened bool // The first WINDOW_UPDATE was sent. It only sets the window's size, and frees nothing.
 	closed       bool
 }
 
 func newUploads(b *budget.Budget) *uploads {
-	return &uploads{budget: b, changed: make(chan struct{}, 1)}
+	return &uploads{budget: b, wake: make(chan struct{}, 1)}
 }
 
-// setAside sets n bytes aside for reading a body, unless more are set aside already.
+// setAside reserves at least n bytes for the read buffers.
 func (u *uploads) setAside(n int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -51,9 +51,9 @@ func (u *uploads) clearAside() {
 	}
 }
 
-// await is called before net/http gets a DATA frame of n bytes. It waits until they fit.
+// await is called before net/http gets a DATA frame of n bytes. It waits until they fit into the budget.
 func (u *uploads) await(n int) {
-	if n >= bulkSize {
+	if fillsReadBuffers := n >= bulkSize; fillsReadBuffers {
 		u.clearAside()
 	}
 	if u.take(n) {
@@ -62,7 +62,7 @@ func (u *uploads) await(n int) {
 	u.budget.CountRefusal(budget.Backlog)
 	for !u.take(n) {
 		select {
-		case <-u.changed:
+		case <-u.wake:
 		case <-time.After(uploadRetry):
 		}
 	}
@@ -109,7 +109,7 @@ func (u *uploads) shrinkTo(buffered int64) {
 		u.budget.Release(budget.Backlog, budget.Amount{Memory: less})
 	}
 	u.buffered = buffered
-	beat.Wake(u.changed)
+	beat.Wake(u.wake)
 }
 
 func uploadCost(buffered int64) int64 { return max(buffered-freeUpload, 0) }

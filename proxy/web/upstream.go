@@ -23,7 +23,7 @@ const (
 	// idleConnTimeout is how long an idle connection to an endpoint is kept. Node.js closes idle connections after 5 s, and most other
 	// servers later. A request that races with the server's close is lost if it cannot be retried.
 	idleConnTimeout = 4 * time.Second
-	// maxIdleConns is per endpoint. With fewer than the requests in progress, connections would be closed and opened all the time.
+	// maxIdleConns is per endpoint. It should exceed the number of concurrent requests, or connections are closed and opened all the time.
 	maxIdleConns = 1024
 	// expectContinueTimeout is how long a request with "Expect: 100-continue" waits for the endpoint before its body is sent.
 	expectContinueTimeout = time.Second
@@ -82,7 +82,7 @@ type attemptKey struct{}
 // net/http has given the request another connection.
 type attempt struct {
 	exchange    *exchange
-	watch       balancer.Watch // Decides how long the dial waits for a silent endpoint.
+	watch       balancer.Watch // Decides how long the dial waits for an endpoint that does not answer the SYN.
 	connectTime atomic.Int64   // A time.Duration; 0 if no new connection was needed.
 }
 
@@ -149,7 +149,7 @@ func (x *exchange) abandonEndpoint() {
 // isRetryable reports whether another endpoint may get the request after err.
 func isRetryable(r *http.Request, err error) bool {
 	if _, unsent := errors.AsType[*dialError](err); unsent {
-		return !errors.Is(err, budget.ErrUsedUp) // The request has already waited for the budget, and all endpoints cost the same.
+		return !errors.Is(err, budget.ErrUsedUp) // If mqedge lacks memory or open files, another endpoint does not help.
 	}
 	safe := []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace} // RFC 9110 section 9.2.1
 	return r.Body == nil && slices.Contains(safe, r.Method) && !dial.IsTimeout(err)
@@ -204,14 +204,14 @@ func (x *exchange) outcomeOf(lease *balancer.Lease, err error, fresh bool) balan
 	return balancer.Unserved
 }
 
-// hashKey returns the client's key for hash balancing. by is UpstreamSettings.HashKey.
-func (x *exchange) hashKey(by string) balancer.Key {
+// hashKey returns the client's key for hash balancing. hashOn is UpstreamSettings.HashKey.
+func (x *exchange) hashKey(hashOn string) balancer.Key {
 	switch {
-	case by == "":
+	case hashOn == "":
 		return 0
-	case by == "source_net":
+	case hashOn == "source_net":
 		return balancer.KeyOfNetwork(x.client.Addr().Addr())
-	case by == "sni" && x.client.ServerName() != "":
+	case hashOn == "sni" && x.client.ServerName() != "":
 		return balancer.KeyOf(x.client.ServerName())
 	}
 	return balancer.KeyOf(x.client.Addr().Addr().String())

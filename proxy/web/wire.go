@@ -29,7 +29,7 @@ func (w *wire) Write(p []byte) (int, error) {
 func (w *wire) read(p []byte) (int, error) {
 	c := w.parent
 	for {
-		upgraded := c.lastActive.Load() != 0
+		upgraded := c.lastActive.Load() != 0 // Only a connection that has become a WebSocket sets lastActive.
 		if upgraded {
 			w.Conn.SetReadDeadline(time.Now().Add(c.idleTimeout))
 		}
@@ -68,7 +68,7 @@ func (w *wire) write(p []byte) (int, error) {
 	return n, err
 }
 
-// limitWrite sets the write deadline, for a client that does not read. A half-close needs it too, because TLS then sends close_notify.
+// limitWrite sets the write deadline, in case the client stops reading. Closing needs it too, because TLS then writes close_notify.
 func (w *wire) limitWrite() {
 	w.Conn.SetWriteDeadline(time.Now().Add(w.parent.idleTimeout))
 }
@@ -86,7 +86,8 @@ func (w *wire) CloseWrite() error {
 }
 
 // Close is called by net/http when it has sent all responses. If the client may still be sending a request, Close first lingers: it reads
-// and discards input for a while, because a TCP reset could destroy the response. Other code calls closeNow, which also ends the lingering.
+// and discards input for a while. Unread input would cause a TCP reset, which could destroy the response. [Conn.closeNow] does not linger,
+// and interrupts a Close that does.
 func (w *wire) Close() error {
 	if w.parent.mustLinger.Load() {
 		w.parent.guarded(func() {
