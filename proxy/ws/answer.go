@@ -63,7 +63,7 @@ func NewKey() string {
 	return base64.StdEncoding.EncodeToString(b[:])
 }
 
-// Rewrite changes the request for an endpoint. If target is "", the client's path and query are kept.
+// Rewrite sets the target and the header edits for the upgrade request to the endpoint. If target is "", the client's target is kept.
 func (u *Upgrade) Rewrite(target string, edits forwarded.Edits) { u.newTarget, u.edits = target, edits }
 
 // ReadAccepted reads an endpoint's response to a request with key, and checks it according to RFC 6455 section 4.1. It returns the bytes

@@ -32,7 +32,7 @@ func (d *Decoder) Decode(p []byte) (payload, pongs []byte, ok bool) {
 	return payload, pongs, d.frames.state < closed
 }
 
-// Rewrite appends p, the next bytes of a client, to dst. Their payload is replaced by the result of edit, in new frames. Control frames
+// Rewrite decodes p, the next bytes from a client, passes the payload to edit, and appends the result to dst in new frames. Control frames
 // keep their position. From an invalid frame on, everything is passed on unchanged, so that the receiver sees the fault.
 func (d *Decoder) Rewrite(dst, p []byte, edit func(payload []byte) []byte) []byte {
 	var payload, control []byte
@@ -85,9 +85,9 @@ func (d *Decoder) appendPong(dst, ping []byte) []byte {
 	return appendServerPong(dst, data)
 }
 
-// Remainder lets the caller stop decoding, even in the middle of a frame, and forward all further bytes unchanged. It returns what a
-// receiver that is between two messages must get first: a header for the rest of the current message, and any incomplete header or control
-// frame.
+// Remainder lets the caller stop decoding, even in the middle of a frame, and forward all further bytes unchanged. The receiver expects a
+// new message, so the caller must first send it the result: a header for the rest of the current message, and any incomplete header or
+// control frame.
 func (d *Decoder) Remainder() []byte {
 	f := &d.frames
 	if f.state >= closed {

@@ -14,8 +14,8 @@ type Observer interface {
 	FromServer(p []byte)
 }
 
-// Unmasked holds a part of a client's payload without its mask. It is passed by value, because a slice that is passed to an interface would
-// have to be allocated for each message.
+// Unmasked holds a part of a client's payload without its WebSocket mask. It is passed by value to avoid an allocation: a slice that is
+// passed to an interface method escapes to the heap.
 type Unmasked struct {
 	buf [128]byte
 	n   int
@@ -27,14 +27,14 @@ func (u *Unmasked) Bytes() []byte { return u.buf[:u.n] }
 // Follower tracks the frame and packet boundaries of a relayed WebSocket without changing it, so that mqedge can insert a frame of its own.
 // Its methods are those of [mqtt.Follower], but the bytes include the frame headers. The zero value is ready for use.
 //
-// The caller must pass it the bytes of both directions from their first frames on: first the bytes that [ReadConnect] returns, and the
-// bytes that [ReadConnack] returns or that follow [ReadAccepted]. After an invalid frame, a direction cannot be followed any more.
+// It must see each direction from the first frame on, including the bytes that [ReadConnect] and [ReadConnack] have already read, or that
+// follow [ReadAccepted]. After an invalid frame, a direction cannot be followed any more.
 type Follower struct {
 	client, server frameParser
 	packets        mqtt.Follower
 }
 
-// Packets returns the follower of the packets in the frames. The caller must not show it any bytes.
+// Packets returns the inner follower, which tracks the MQTT packets in the frames. Only f may pass bytes to it.
 func (f *Follower) Packets() *mqtt.Follower { return &f.packets }
 
 // ClosedByServer reports whether the server has sent a close frame, and the client has answered with its own.

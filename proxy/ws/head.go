@@ -93,8 +93,8 @@ func endOfHead(b []byte, from int) (end int, found bool) {
 // parseHead parses a head, including the empty line at its end. It rejects everything that another HTTP parser could read differently
 // (RFC 9112 sections 2.2, 5.1, 5.2).
 //
-// Lines may end in LF alone, as println writes them, but only if the first line does. A proxy in front ends the first line with CR LF, and
-// might pass on a bare LF as part of a value. A client could then hide a field such as X-Forwarded-For from that proxy.
+// Simple clients end every line with a bare LF, which is accepted. But if the first line ends in CR LF, all lines must. The request may
+// then come from a proxy that took a bare LF as part of a value, and so overlooked a field after it, such as X-Forwarded-For.
 func parseHead(s string) (head, error) {
 	var h head
 	first, _, _ := strings.Cut(s, "\n")

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// Offer says whether an HTTP request asks for MQTT over WebSocket. A listener that serves both MQTT and HTTP tells them apart by it.
+// Offer says whether an HTTP request asks for MQTT over WebSocket. Listeners that serve both MQTT and HTTP use it to choose.
 type Offer byte
 
 const (

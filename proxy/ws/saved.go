@@ -80,7 +80,7 @@ func (s SavedFrames) restore() frameParser {
 		flags: s.Flags, need: s.Need, keyIndex: s.At, key: s.Key, left: s.Left,
 	}
 	outsideKey := f.need == 0 || int(f.need) > len(f.key)
-	if f.state == inKey && outsideKey { // No version saves that, and the next byte would be stored outside the key.
+	if f.state == inKey && outsideKey { // The saved state is corrupt, and would make the parser index outside f.key.
 		f.state = brokenMask
 	}
 	return f

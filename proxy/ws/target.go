@@ -5,8 +5,8 @@ import (
 	"unicode"
 )
 
-// splitTarget splits the target of a request into the path with its query and, if it is an absolute URL, the host with
-// its port (RFC 9112 section 3.2). ok is false if it is neither a path nor such a URL.
+// splitTarget splits the target of an HTTP request, which is a path or an absolute URL (RFC 9112 section 3.2). host includes the port, and
+// is "" for a path. path includes the query. ok is false for any other target.
 //
 // The query may have bytes beyond ASCII, because Paho Python and Paho C do not percent-encode the target, and no route reads the query. A
 // "#" and all that follows it is dropped, as EMQX does, so that the routes and the endpoint see the same path.

@@ -16,9 +16,9 @@ const (
 	maxPongs = 4 << 10
 )
 
-// Terminator is the server of a client's WebSocket, so that the endpoint gets plain MQTT. It removes the frames from what the client sends,
-// and puts each packet of the endpoint into a frame of its own. Payloads are streamed: a frame's header is sent as soon as the packet's
-// length is known, so the Terminator never holds a message.
+// Terminator converts between a client's MQTT over WebSocket and an endpoint's (broker's) plain MQTT. It removes the frames from what the
+// client sends, and puts each packet of the endpoint into a frame of its own. Payloads are streamed: a frame's header is sent as soon as
+// the packet's length is known, so the Terminator never holds a message.
 //
 // The Terminator also answers pings and close frames. Such a reply cannot be inserted into a frame, so it waits until the current packet
 // has passed. [Terminator.FromServer] adds waiting replies after each packet, and [Terminator.Reply] returns them while no packet passes.
@@ -99,8 +99,8 @@ func (t *Terminator) FromServer(dst, p []byte) (_ []byte, err error) {
 func (t *Terminator) Reply() []byte { return t.appendReplies(nil) }
 
 // Finish returns the last bytes for a client whose connection ends: the waiting replies, and then final. final must be frames that end with
-// a close frame; if it is empty, a normal close frame is sent. Finish returns nil if the client has got a close frame already, or only a
-// part of a packet. It omits final if a waiting reply is a close frame.
+// a close frame; if it is empty, a normal close frame is sent. Finish omits final if a waiting reply is a close frame. It returns nil if a
+// close frame was already sent, or if a packet was only partly sent.
 func (t *Terminator) Finish(final []byte) []byte {
 	last := t.Reply()
 	if !t.maySend() {
@@ -139,7 +139,6 @@ func (t *Terminator) beginFrame(dst, p []byte) ([]byte, error) {
 // maySend reports whether a frame of the Terminator's own may be sent to the client now.
 func (t *Terminator) maySend() bool { return t.left == 0 && !t.finished }
 
-// appendReplies appends the pongs and the close frame that wait, unless they must wait longer.
 func (t *Terminator) appendReplies(dst []byte) []byte {
 	if !t.maySend() {
 		return dst
@@ -153,8 +152,8 @@ func (t *Terminator) appendReplies(dst []byte) []byte {
 	return dst
 }
 
-// answerInvalidFrame prepares the close frame for a frame with an invalid header. If that frame is a close frame itself, the client is
-// leaving in an orderly way, and the endpoint must still get its last messages. Paho C 1.3.1 does not mask its close frame.
+// answerInvalidFrame prepares the close frame for a frame with an invalid header. An invalid close frame still counts as an orderly
+// close, so that the endpoint gets the client's last messages. For example, Paho C 1.3.1 does not mask its close frame.
 func (t *Terminator) answerInvalidFrame() {
 	t.closeCode = CloseCode(t.client.err())
 	if t.opcode == opClose {
