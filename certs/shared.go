@@ -23,7 +23,7 @@ type SharedSecret struct {
 // SharedSecrets are the secrets that this process currently shares with others. The zero value is ready to use.
 //
 // A secret reveals nothing about the keys of other periods. Once all processes have deleted a secret, the tickets of its period cannot be
-// decrypted, unless an upgrade has handed over a key derived from it; see [Tickets.Restore].
+// decrypted.
 type SharedSecrets struct {
 	current atomic.Pointer[[]SharedSecret]
 }

@@ -59,20 +59,20 @@ type TicketKeys struct {
 	Rotated time.Time `json:"rotated"`
 }
 
-// Keys returns the current keys, including the shared keys. The encrypting key is first.
+// Keys returns the listener's own keys, newest first. It omits the shared keys, which the next process derives from the secrets. A copy
+// would stay in use there after its secret was removed.
 func (t *Tickets) Keys() TicketKeys {
-	keys, _ := t.at(time.Now())
+	t.at(time.Now()) // Rotates the own keys if that is due.
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	out := TicketKeys{Rotated: t.rotated.Round(0)}
-	for _, key := range keys {
+	for _, key := range t.ownKeys {
 		out.Keys = append(out.Keys, key[:])
 	}
 	return out
 }
 
-// Restore replaces the listener's own keys with the first three valid keys of another process. Call it before the keys are used. A shared
-// key among the three is treated like the others: it stays in use until it is rotated out, even if its secret is removed.
+// Restore replaces the listener's own keys with the first three valid keys of another process. Call it before the keys are used.
 func (t *Tickets) Restore(k TicketKeys) {
 	var keys [][32]byte
 	for _, key := range k.Keys {

@@ -109,6 +109,50 @@ upstreams:
 	}
 }
 
+// After the gossip key was stolen, the manual says to stop sharing tickets. No copy of a shared key may stay in use then.
+func TestSharedTicketKeysSurviveAnUpgradeOnlyWhileTheyAreShared(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	pki, node := newAuthority(t), startFake(t, acknowledge)
+	proxy := fmt.Sprintf("listeners:\n  mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}\nupstreams:\n  emqx: {endpoints: %s}\n",
+		pki.server().yaml(), endpoints(node.address()))
+	issuer := c.prepare(proxy + c.section(""))
+	issuer.launch()
+	issuer.awaitReady()
+	issuer.awaitSecrets()
+	config := proxy + c.section("")
+	l := newUpgradable(t, config)
+	mustWrite(t, l.path("keys"), []byte(c.keys))
+	l.launch()
+	l.awaitReady()
+	clients := rememberingClients(pki)
+	for _, client := range clients {
+		eventually(t, func() string { // Each edge may have started with its own keys.
+			resumes(t, issuer, "mqtts", client)
+			if !resumes(t, l.edge, "mqtts", copyOf(client)) {
+				return "a session of one edge is not resumed by the other"
+			}
+			return ""
+		})
+	}
+
+	l.upgradeTo(mqedge)
+	for version, client := range clients {
+		if !resumes(t, l.edge, "mqtts", copyOf(client)) {
+			t.Errorf("%s: a full handshake after the upgrade", tls.VersionName(version))
+		}
+	}
+
+	l.configure(strings.Replace(config, "key_file: keys", "key_file: keys, share: [drains]", 1))
+	l.kill(syscall.SIGHUP)
+	l.awaitLog("msg=reloaded")
+	for version, client := range clients {
+		if resumes(t, l.edge, "mqtts", copyOf(client)) {
+			t.Errorf("%s: resumed with a secret that is no longer shared", tls.VersionName(version))
+		}
+	}
+}
+
 // awaitSecrets waits until the edge has shared ticket keys.
 func (e *edge) awaitSecrets() {
 	e.t.Helper()

@@ -1,6 +1,9 @@
 package peers
 
 import (
+	"crypto/tls"
+	"log/slog"
+	"net"
 	"slices"
 	"strconv"
 	"testing"
@@ -9,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
@@ -52,10 +56,37 @@ func TestUnencryptedSecretsAreNotUsed(t *testing.T) {
 	_, err := writeSecret(e.node.Records(), KindTickets, key, make([]byte, 32), time.Hour) // any process of this host can do this
 	must.Succeed(t, err)
 	e.configure()
-	before := certs.NewTickets(0).Keys()
-	if got := certs.NewSharedTickets("mqtts", e.TicketSecrets()).Keys(); len(got.Keys) != len(before.Keys) {
-		t.Errorf("there are %d keys, want %d", len(got.Keys), len(before.Keys))
+	if resumesAtAnotherEdge(t, e.TicketSecrets()) {
+		t.Error("an unencrypted secret is used")
 	}
+	var accepted certs.SharedSecrets
+	accepted.Set(decodeSecrets(applying(e.node.Records(), KindTickets)))
+	if !resumesAtAnotherEdge(t, &accepted) {
+		t.Error("the secret is unusable, so this test proves nothing")
+	}
+}
+
+// resumesAtAnotherEdge reports whether two listeners with these secrets accept each other's session tickets.
+func resumesAtAnotherEdge(t *testing.T, secrets *certs.SharedSecrets) (resumed bool) {
+	t.Helper()
+	root := testcert.NewCA(t)
+	cert, key := testcert.PEM(t, root, testcert.Loopback())
+	options := certs.Options{Certificates: []certs.KeyPair{{CertPEM: cert, KeyPEM: key}}}
+	config := &tls.Config{
+		RootCAs: testcert.Pool(root), ServerName: "127.0.0.1", ClientSessionCache: tls.NewLRUClientSessionCache(1),
+		MaxVersion: tls.VersionTLS12, // The ticket is then part of the handshake.
+	}
+	for range 2 {
+		store := must.Value(certs.Open("mqtts", options, certs.NewSharedTickets("mqtts", secrets), slog.New(slog.DiscardHandler)))(t)
+		clientEnd, serverEnd := net.Pipe()
+		served := make(chan error, 1)
+		go func() { served <- tls.Server(serverEnd, store.ServerConfig()).Handshake() }()
+		client := tls.Client(clientEnd, config)
+		must.Succeed(t, client.Handshake())
+		must.Succeed(t, <-served)
+		resumed = client.ConnectionState().DidResume
+	}
+	return resumed
 }
 
 func FuzzSharedSecrets(f *testing.F) {
