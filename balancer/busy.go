@@ -11,7 +11,7 @@ const (
 	// A port forwarder in front of a dead node also closes connections. So an endpoint counts as busy only if it has accepted a login within
 	// maxBusyTime.
 	maxBusyTime = 10 * time.Second
-	// It also counts as busy within probeGrace after a probe has restored it, because that probe may have reached its rate limit.
+	// It also counts as busy within probeGrace after a probe has restored it, because that probe may have used up the endpoint's rate.
 	probeGrace = 2 * time.Second
 	// A busyPeriod ends after maxBusyGap without a close, or when fewer than minBusyPercent of its connections were closed.
 	maxBusyGap     = 20 * time.Second

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Takes reports whether the pool has a good endpoint for a new client: one that is healthy, in service and not full.
+// Takes reports whether the pool has a good endpoint for a new client: one that is healthy, and not drained, terminating, excluded,
+// impaired or full.
 func (p *Pool) Takes() bool { return p.current.Load().takesClients() }
 
 func (s *snapshot) takesClients() bool {
@@ -76,7 +77,7 @@ func (s *snapshot) earliestUpAt() time.Duration {
 	return since
 }
 
-// failedProbeSince reports whether the latest probe failed, and began no earlier than since.
+// failedProbeSince reports whether the endpoint fails its check, and its latest probe failed and began no earlier than since.
 func (e *endpointState) failedProbeSince(since time.Duration) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 // endpointState is the mutable state of an endpoint. It survives updates of the pool, and lives until its last lease is done. Pick reads
 // only its atomics.
 //
-// An endpoint can be down in two ways. Failed connections eject it, and [Pool.Verify] then probes it until it works. Or it fails the
-// periodic health check of [Pool.Check].
+// An endpoint can be down in two ways. Failed connections or probes eject it, and [Pool.Verify] then probes it until it works. Or it fails
+// the periodic health check of [Pool.Check].
 //
 // Fields that end in At or Until, and backoff, are times on the clock of [Pool.now]. 0 means that there is no such time.
 type endpointState struct {
@@ -25,7 +25,7 @@ type endpointState struct {
 
 	lateInterval atomic.Int64 // the real time between two probes of Check while it cannot keep its interval; else 0
 
-	translation atomic.Int64 // when the endpoint accepted a client that was translated to MQTT 5; negated for [Untranslated]
+	translation atomic.Int64 // when a CONNACK last showed whether clients can be translated to MQTT 5; negated for [Untranslated]
 
 	connects       atomic.Uint64
 	failures       atomic.Uint64

@@ -41,8 +41,8 @@ func (p *passiveHealth) threshold(maxFails int) int {
 // connection and did not serve it, or failed its probes.
 func (p *passiveHealth) wasUnreachable() bool { return p.lastOutcome == ConnectFailed }
 
-// ejectedForRefusals reports whether the endpoint was ejected because it refused real clients. If failed probes or a failed test
-// ([Pool.TakeTrial]) ejected it, recentFailures is empty.
+// ejectedForRefusals reports whether the endpoint was ejected because it refused real clients. If failed probes or [Lease.Eject]
+// ejected it, recentFailures is empty.
 func (p *passiveHealth) ejectedForRefusals() bool {
 	return p.lastOutcome == Refused && len(p.recentFailures) > 0
 }
@@ -162,7 +162,7 @@ func (e *endpointState) endEjection(ejection uint32, p proof) bool {
 		return false
 	}
 	// An endpoint that has refused logins gets fewer clients for a while; see [refusals]. That penalty ends if the node may have restarted.
-	// If no probe has failed since the ejection, it probably has not.
+	// It probably has not if it was ejected for refusals and no probe has failed since.
 	onlyLoginsFailed := e.ejectedForRefusals() && e.probeError == ""
 	if !onlyLoginsFailed {
 		e.forgetFailedLogins()

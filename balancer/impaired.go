@@ -7,7 +7,7 @@ import "slices"
 // pickImpaired picks an impaired endpoint, as a last resort. It still uses the pool's balancing policy: all endpoints may be impaired at
 // once, and a hash policy must then keep each client on its usual endpoint.
 //
-// It returns nil if the caller has excluded a working endpoint through [PickInfo].Unfit. For example, a gRPC call should wait for a busy
+// It returns nil if the caller has ruled out a working endpoint through [PickInfo].Unfit. For example, a gRPC call should wait for a busy
 // server instead of going to a paused container.
 func (s *snapshot) pickImpaired(q query) *endpointState {
 	impaired := s.tiers[s.unimpairedTiers:]

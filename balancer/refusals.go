@@ -25,7 +25,7 @@ type refusals struct {
 	doublings atomic.Uint32 // How often the cost of a refusal has doubled. loseTurns caps it at maxDoublings.
 	accepted  atomic.Uint64 // The pool's acceptedLogins at the latest refusal.
 	turnsLost atomic.Int32  // How many more times the endpoint will be passed over.
-	keys      atomic.Uint64 // A Bloom filter of the refused clients' hash keys. With [Hash], the penalty diverts only those clients.
+	keys      atomic.Uint64 // A Bloom filter of the refused clients' hash keys. With [Hash], the penalty spares most other clients.
 }
 
 // LoginRefused reports that the endpoint has refused a client for a reason that may be the client's, such as its password. That does not
@@ -113,7 +113,7 @@ func (t *tier) pick(q query) *endpointState {
 	return other
 }
 
-// pickInstead picks a replacement for first among the endpoints without a penalty, and reduces the other endpoints' penalties by one turn.
+// pickInstead picks a replacement for first among the endpoints without a penalty, and reduces every penalty in the tier by one turn.
 // If there is no replacement, it picks at random. But if first is only slow (see isOnlySlow), it returns nil, and the caller keeps first.
 //
 // It ignores probations (see [outages]). Otherwise endpoints that refuse everybody could pass their clients to each other, and never to a

@@ -21,11 +21,11 @@ const (
 // Revisit keeps the status that operators see for unreachable endpoints current, until the context ends.
 //
 // After failed connections, an endpoint's [Contact] shows a ConnectError until a connection succeeds. If the endpoint gets no more clients,
-// that error would stay forever. So Revisit probes such endpoints until they respond. It skips endpoints that are ejected or fail their
+// that error would stay forever. So Revisit probes such endpoints until a probe succeeds. It skips endpoints that are ejected or fail their
 // check, since [Pool.Verify] or [Pool.Check] probes those.
 //
-// Revisit never ejects or restores an endpoint, and also works if MaxFails is 0. When it returns, all goroutines that it started have
-// ended. Only one Revisit may run at a time.
+// Revisit never ejects or restores an endpoint, and also works if MaxFails is 0. It is separate from Verify, whose timing affects
+// ejections. When it returns, all goroutines that it started have ended. Only one Revisit may run at a time.
 func (p *Pool) Revisit(ctx context.Context, prober Prober) {
 	for {
 		select {

@@ -27,7 +27,7 @@ func newRoundRobin(candidates []candidate, position *atomic.Uint64) *roundRobin 
 }
 
 // pick advances the position in the cycle, and takes the candidate in that slot. If the candidate is unavailable, pick advances again,
-// which spreads its share evenly over all others.
+// which spreads its share over all others by weight. Taking the next candidate without advancing would give that whole share to one.
 //
 // A retry picks at random and does not advance. Suppose that one of two endpoints is dead. Retries would then use up all slots of the live
 // endpoint, and nearly every first attempt would go to the dead one.

@@ -70,7 +70,8 @@ func (s *Search) Failed(l *Lease, err error) {
 // There are two exceptions:
 //
 //   - Tries is 1, so the caller wants no second endpoint.
-//   - The endpoint was ejected, and was picked only because all are down. Each client of a reconnect storm would dial the whole pool.
+//   - The endpoint was ejected, and was picked only because all are down. Otherwise each client of a reconnect storm would dial the
+//     whole pool.
 func (s *Search) costsNoTry(l *Lease, err error) bool {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		knownToBeDown := l.ejection != 0

@@ -24,7 +24,7 @@ type EndpointStatus struct {
 	Backup   bool   `json:"backup"`
 	Up       bool   `json:"up"`       // it is neither Ejected nor failing its active health check
 	Draining bool   `json:"draining"` // it is Drained, or it is Excluded although it is Up
-	Ejected  bool   `json:"ejected"`  // failed connections have taken it out of service
+	Ejected  bool   `json:"ejected"`  // failed connections or probes have taken it out of service
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
 
 	EMQXName string `json:"-"` // See [Endpoint].

@@ -6,7 +6,8 @@ import (
 )
 
 // Surplus tells a rebalance how many connections to move away from each endpoint, by address. Each endpoint has a fair share of all
-// connections, in proportion to its weight. The connections above that share are surplus if they exceed threshold percent of it.
+// connections, in proportion to its weight. A backup has no share while there are primary endpoints. The connections above an endpoint's
+// share are surplus if they exceed threshold percent of it.
 //
 // With [Hash], [Lease.Misplaced] says which connections to move. With [Options].Strict, all connections with the same hash key belong on
 // one endpoint, whatever its share. Every connection then counts as surplus, and Misplaced alone decides.

@@ -27,7 +27,8 @@ func (p *Pool) MayHaveVanished() []EndpointID {
 }
 
 // SeenWorking reports whether a connect or a probe to a healthy endpoint has succeeded recently. If none has, this host's own network may
-// be down. Call it every few seconds, because it also requests the probes that keep its result fresh.
+// be down. Being up is not enough, because an endpoint that nobody tries stays up. Call SeenWorking every few seconds, because it also
+// requests the probes that keep its result fresh.
 func (p *Pool) SeenWorking() bool {
 	s := p.current.Load()
 	seen := false

@@ -5,7 +5,7 @@ import "slices"
 // A caller may need to see whether an endpoint accepts the login of a real client, but the pool's policy may never send a client there.
 // [Pool.WantLogin] reserves some clients for such "wanted" endpoints.
 
-// One of every wantedEvery new clients goes to a wanted endpoint. The share is small because those endpoints may be refusing everybody.
+// Wanted endpoints get at least one of every wantedEvery new clients. The share is small because they may be refusing everybody.
 const wantedEvery = 8
 
 // WantLogin replaces the addresses of the wanted endpoints. The next new client, and then every eighth, goes to one of them, even if it is
