@@ -40,7 +40,7 @@ func (a *authorities) namesSize() int {
 	return size
 }
 
-// needVerifier reports whether mqedge's own [verifier] must check client certificates instead of crypto/tls. There are two reasons:
+// needVerifier reports whether these client CAs need mqedge's own [verifier] instead of crypto/tls. They do in two cases:
 //   - The CAs' names are too long for small clients. If crypto/tls verifies, it always sends them all.
 //   - A CA has an RSA-PSS key. crypto/tls would misreport it as an unknown CA.
 //

@@ -11,8 +11,8 @@ import (
 	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
-// Explain adds advice for the operator to the error of a TLS handshake. It covers the cases in which crypto/tls is stricter than OpenSSL,
-// and returns other errors unchanged.
+// Explain adds advice for the operator to the error of a TLS handshake. It mainly covers known cases in which crypto/tls is stricter than
+// OpenSSL. It returns an error unchanged if it has no advice.
 func Explain(err error) error {
 	if err == nil {
 		return nil

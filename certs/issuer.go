@@ -10,8 +10,9 @@ import (
 // CheckIssuer detects a missing intermediate CA. It returns an error if the leaf names a URL for its issuer, and the chain lacks that
 // issuer. Such a chain works in browsers, which download the issuer, but fails on devices. CheckIssuer never fetches the URL.
 //
-// Servers need not send a root, so there is no error if the issuer is one of the roots in known. Only the leaf is checked, because the
-// chain's last CA usually names the URL of a root.
+// Servers need not send a root, so there is no error if the issuer is one of the roots in known. Any other root looks like a missing
+// intermediate CA, so the error's text mentions that case. Only the leaf is checked, because the chain's last CA usually names the URL of a
+// root.
 func CheckIssuer(file string, chain, known []*x509.Certificate) error {
 	if len(chain) == 0 || len(chain[0].IssuingCertificateURL) == 0 {
 		return nil

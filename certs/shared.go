@@ -8,7 +8,7 @@ import (
 )
 
 // A client can resume its TLS session at another edge (mqedge instance) only if both edges have the same session ticket keys. So the edges
-// share a secret for each 12-hour period, and derive that period's keys from it.
+// can share a secret for each 12-hour period, and derive that period's keys from it. [Options].TicketKeysFile is the alternative.
 
 // maxShared is the maximum number of secrets that are used for one period. Normally there is one. There are more if several edges have each
 // created a secret before hearing of the others.
