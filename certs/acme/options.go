@@ -34,7 +34,7 @@ const (
 )
 
 // ID identifies the certificate on all mqedge hosts. It depends on the names, the CA and the key type, so that a certificate that was
-// issued for other settings is never reused.
+// issued for other settings is never mistaken for this one.
 func (o Options) ID() string {
 	names := slices.Sorted(slices.Values(o.Names))
 	sum := sha256.Sum256([]byte(strings.Join(append([]string{o.Directory, string(o.KeyType)}, names...), "\n")))
