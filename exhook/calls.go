@@ -81,7 +81,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	d.providers.pacer.RequestTick()
 	c := d.newCall(rpc)
 	d.calls++
-	if !rpc.Buffered() { // An ordinary gRPC call, whose request is streamed. A hook's request is read completely first.
+	if !rpc.Buffered() { // An ordinary gRPC call, whose request is streamed. Without Settings.Hooks, hooks take this path too.
 		c.class, c.priority, c.path = general, priorityGeneral, rpc.Method()
 		_, isHook := hook.ParseMethod(c.path)
 		c.mayBeLong = !isHook

@@ -188,7 +188,8 @@ func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
 		p.lease.DoneError(balancer.ConnectFailed, err)
 	case !graceful:
 		if lease, takeErr := s.pool.Take(p.id); takeErr == nil {
-			lease.DoneError(balancer.Unserved, err) // No ejection, because a single call may have broken the connection.
+			// No ejection, because a single call may have broken the connection. If the provider is gone, the next dial fails.
+			lease.DoneError(balancer.Unserved, err)
 		}
 	}
 	if graceful {

@@ -54,8 +54,8 @@ func (u *Upstream) AddNotifications(batch PassedNotifications) {
 }
 
 // NodesOf returns the EMQX nodes that were just sent their list of hooks on this connection, and have not called a hook since. If such a
-// node closes the connection, it has not received the list. The next process needs these nodes to detect that. NodesOf must be called in
-// the event loop.
+// node closes the connection, it has probably not received the list. The next process needs these nodes to detect that. NodesOf must be
+// called in the event loop.
 func (u *Upstream) NodesOf(client *grpcrelay.Client) (nodes []hook.Loaded) {
 	for _, n := range u.nodes.all {
 		if n.loadConn == client {

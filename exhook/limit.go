@@ -132,6 +132,8 @@ func (l *limit) reduce(now time.Time, m measurement) {
 //   - A lower load has cost throughput without shortening the delay. This must hold for two rounds, because other mqedge processes may
 //     still be reducing their load on the provider.
 //   - The delay has lasted for harmlessAfter.
+//
+// Neither counts in a round in which most calls have expired.
 func (l *limit) delayIsInherent(now time.Time, m measurement) bool {
 	if m.mostExpired || !l.congested() {
 		return false

@@ -26,7 +26,7 @@ const (
 
 const (
 	// A node closes its connections if the response to OnProviderLoaded came too late. So a close within closeWatchTime of the response
-	// means that the node has no hooks. A later close has other reasons.
+	// suggests that the node has no hooks. A later close has other reasons.
 	closeWatchTime = 30 * time.Second
 	// forgetMissingAfter is how long a node without hooks is remembered after it was last known to run. It makes no call when it stops.
 	forgetMissingAfter = 24 * time.Hour

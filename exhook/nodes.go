@@ -32,7 +32,7 @@ type node struct {
 	problem    string            // why the hooks are missing
 	observedAt time.Time         // When the state in hooks was last observed; zero if it is only assumed.
 	loadCall   *grpcrelay.Call   // its OnProviderLoaded in progress
-	loadConn   *grpcrelay.Client // The connection that carried the response. If the node soon closes it, the response came too late.
+	loadConn   *grpcrelay.Client // The connection that carried the response. An early close suggests that the response came too late.
 
 	addedAt         time.Time // When this process learned of the node.
 	savedObservedAt time.Time // observedAt at the latest save by saveLastCalls.

@@ -91,7 +91,7 @@ func (ns *notificationQueue) allSent() bool { return ns.ready.first == nil && le
 // add copies a notification for its delivery, or counts it as dropped if there is no capacity.
 func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, message []byte) {
 	size := len(message) + notificationOverhead
-	// While an upgrade holds back all notifications, the queue may exceed its length, so that the upgrade causes no drops.
+	// While an upgrade holds back all notifications, only the memory limits apply, so that the wait does not cause needless drops.
 	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all
 	if ns.providers.stopping || full || ns.bytes+size > ns.rules.maxNotificationBytes || !ns.chargeBudget(size) {
 		ns.stats.earlyDropped[m.Hook].Add(1)

@@ -24,7 +24,7 @@ type Observation struct {
 	ChecksClients  bool       // Those hooks include client.authenticate or client.authorize.
 	OnlyAuthorizes bool       // Those hooks include client.authorize, but not client.authenticate.
 
-	Load        Load        // The latest list of hooks that the node is known to have received.
+	Load        Load        // The list of hooks that the node is known to have, and when this process last sent it any list.
 	CurrentList hook.ListID // The hooks that the node would get if it loaded them here now.
 }
 

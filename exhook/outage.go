@@ -29,8 +29,9 @@ type outage struct {
 const (
 	// minOutage delays the start of an outage, so that other notifications have time to succeed. It is shorter than the first retry delay.
 	minOutage = 300 * time.Millisecond
-	// An outage is doubtful if only one notification has failed, or if other hooks succeed: the cause may be a bug in the hook's handler.
-	// maxDoubtfulOutage ends such an outage early, because a failing notification holds up the later notifications of its client.
+	// Unless the status is UNAVAILABLE, an outage is doubtful if only one notification has failed, or if other hooks succeed: the cause may
+	// be a bug in the hook's handler. maxDoubtfulOutage ends such an outage early, because a failing notification holds up the later
+	// notifications of its client.
 	maxDoubtfulOutage = 10 * time.Second
 )
 

@@ -13,7 +13,7 @@ import (
 
 // requirements are the properties of a call that matter for choosing its provider.
 type requirements struct {
-	hook           hook.Hook    // None if the call is not one of EMQX's hooks.
+	hook           hook.Hook    // None if the call is not handled as one of EMQX's hooks.
 	version        hook.Version // The ExHook version in which to send the call. A provider may get a substitute version; see versions.go.
 	class          class
 	priority       priority
@@ -204,8 +204,8 @@ func (s *providerSet) hasCapacity(prio priority) bool {
 	return false
 }
 
-// atLimit reports whether the provider's adaptive concurrency [limit] holds back calls of a priority. Each priority is guaranteed a share
-// of the limit, and is not held back while it uses less.
+// atLimit reports whether the provider's adaptive concurrency [limit] holds back calls of a priority. A priority is not held back while
+// it uses less than its guaranteed share of the limit.
 func (p *provider) atLimit(prio priority) bool {
 	applies := p.limit.enforced || prio == priorityAcknowledged
 	return applies && p.hookCalls >= p.limit.size && p.byShareGroup[prio.shareGroup()] >= prio.share(p.limit.size)

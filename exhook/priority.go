@@ -85,7 +85,7 @@ func (p priority) String() string {
 	return [priorities]string{"session", "authorize", "authenticate", "connect", "late_logins", "publish", "events", "early_ack", "other"}[p]
 }
 
-// share returns how many calls of this priority may always be in flight at a provider, even if other calls have used up the provider's
+// share returns how many calls of this priority may be in flight at a provider even if other calls have used up the provider's adaptive
 // concurrency limit. This keeps a busy or hanging hook from starving the other priorities.
 func (p priority) share(limit int) int {
 	switch p {
@@ -134,7 +134,8 @@ type loginStep struct {
 	hook   hook.Hook
 }
 
-// lateLoginMemory is the minimum time for which the next call of a late login is expected.
+// lateLoginMemory is the minimum time for which the next call of a late login is expected. It also bounds the maps, because only calls that
+// were queued add entries.
 const lateLoginMemory = time.Second
 
 // expired records which call will follow the expired one.

@@ -49,7 +49,7 @@ func (ns *notificationQueue) backlog(now time.Time, previous backlog) backlog {
 	oldest := now.UnixNano()
 	for _, q := range ns.byClient {
 		n := q.first
-		// A hook's outage lasts until a delivery succeeds, even if the failed notifications are long gone. Report it only while one is queued.
+		// An outage can last until a delivery succeeds, even if the failed notifications are long gone. Report it only while one is queued.
 		if n.failed && !s.Failing {
 			s.Failing = ns.outages.active(now, n.hook)
 		}

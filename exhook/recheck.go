@@ -13,7 +13,8 @@ import (
 // UNAVAILABLE. But a running provider can return the same status for a single call.
 //
 // To tell the two apart, mqedge rechecks the provider: it repeats OnProviderLoaded, EMQX's request for the list of hooks. If that fails
-// too, it is an outage, and calls wait as they do after a lost connection. Only hooks whose response EMQX acts on trigger a recheck.
+// too, it is an outage, and calls wait as they do after a lost connection. UNAVAILABLE triggers a recheck only for hooks whose response
+// EMQX acts on.
 
 // recheckEvery is the minimum time between two rechecks of a provider.
 const recheckEvery = time.Second
@@ -76,7 +77,7 @@ func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
 	return true
 }
 
-// anyTriedIn looks at the providers that have failed c. It reports whether the OnProviderLoaded of c's node has one of the states at any.
+// anyTriedIn reports whether the OnProviderLoaded of c's node has one of the states at any provider that has failed c.
 func (d *dispatcher) anyTriedIn(c *call, states ...loadState) bool {
 	return slices.ContainsFunc(d.providers.all, func(p *provider) bool {
 		return p.ready && slices.Contains(c.tried, p.id) && slices.Contains(states, p.lastLoadState(c.node))

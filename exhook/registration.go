@@ -84,8 +84,8 @@ func (t *hookTable) assumeCompatibleHooks(v hook.Version) {
 	}
 }
 
-// assumeInterests sets the hooks that are assumed for a provider until it responds: those from the saved state, or else all hooks.
-// Assuming none would let EMQX skip a provider's decision.
+// assumeInterests sets the hooks that are assumed for a provider until it responds: the known hooks if a saved state was restored, or
+// else all hooks. Assuming none would let EMQX skip a provider's decision.
 func (t *hookTable) assumeInterests() {
 	for v := hook.V1; v <= hook.V3; v++ {
 		specs := allHooks(v)

@@ -28,7 +28,8 @@ type versionCheck struct {
 func (v versionCheck) pending() bool { return v.provider != nil }
 
 // needsRecheck reports whether to recheck the version after hook h got UNIMPLEMENTED. A hook's first failure always causes a recheck. Later
-// failures do so only after confirmationTime. Otherwise a hook that is really not implemented would cause endless rechecks.
+// failures do so only if the version was not confirmed within confirmationTime. Otherwise a hook that is really not implemented would
+// cause endless rechecks.
 func (s *versionState) needsRecheck(now, recheckedAt time.Time, h hook.Hook, sentAs hook.Version) bool {
 	confirmedAgo := min(now.Sub(recheckedAt), now.Sub(s.succeededAt[sentAs]))
 	return !s.rechecked[h] || confirmedAgo >= confirmationTime

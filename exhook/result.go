@@ -14,8 +14,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// A provider (gRPC server) that keeps failing is ejected, and then gets no more calls. But a call can also fail because of its request, a
-// short deadline or overload. This file decides which failures count against the provider.
+// A provider (gRPC server) that keeps failing is ejected, and then gets calls only as a last resort. But a call can also fail because of
+// its request, a short deadline or overload. This file decides which failures count against the provider.
 
 // result is the classified outcome of one attempt to call a provider.
 type result struct {

@@ -8,10 +8,10 @@ import (
 )
 
 // This file decides whether a gRPC call is sent again after it has failed at a provider (gRPC server). Settings.Retries normally limits the
-// resends. Some failures do not use up a retry, and have the limits below instead.
+// resends. Some failures do not use up a retry, and most of these have the limits below instead.
 //
 // An outage is a time in which the providers cannot be reached, and calls wait for their return. A notification is a hook call that mqedge
-// has already acknowledged to EMQX, and delivers later.
+// has already acknowledged to EMQX, and delivers later. For notifications, [outages] defines an outage.
 
 const (
 	// maxUnprocessed limits the resends of a call that no provider has processed. It is high because a provider may accept only a few calls
@@ -81,8 +81,9 @@ type retryDecision struct {
 	avoid bool // It does not go to the same provider, now or later.
 }
 
-// retry decides whether a call is sent again, and returns its new counts. The call's deadline ends all retries. A notification has no
-// deadline, so it is resent for as long as no provider processes it or an outage lasts.
+// retry decides whether a call is sent again, and returns its new counts. Nothing else repeats a call, except for one hedge of an
+// idempotent hook. The call's deadline ends all retries. A notification has no deadline, so it is resent for as long as no provider
+// processes it or an outage lasts.
 func retry(s sends, f failedSend) (sends, retryDecision) {
 	unprocessed := f.cause == causeRefused || f.cause == causeUnsent
 	switch {

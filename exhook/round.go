@@ -5,7 +5,7 @@ import "time"
 // mqedge limits the concurrent calls to each provider (hook server), so that calls do not queue there until they time out ("expire"). It
 // adjusts that [limit] after each round, which is a batch of finished calls. This file measures a round.
 //
-// A call's delay is how much longer it took than usual; see [baseline]. Its load is the number of calls in flight when it was sent.
+// A call's delay is how much longer it took than usual; see [baseline]. Its load is the number of hook calls in flight when it was sent.
 
 // round sums up the calls of the current round.
 type round struct {

@@ -138,7 +138,7 @@ func (u *Upstream) restoreState() {
 	u.do(func() { u.applyState(state) })
 }
 
-// applyState restores the saved hooks and EMQX nodes, without overwriting what this process has already learnt. It does nothing if the
+// applyState restores the saved hooks and EMQX nodes, except where this process knows something newer. It does nothing if the
 // upstream is no longer configured to handle hooks.
 func (u *Upstream) applyState(s hook.State) {
 	if !u.hooksAware {

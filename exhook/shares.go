@@ -3,8 +3,8 @@ package exhook
 import "github.com/mqedge/mqedge/balancer"
 
 // gRPC calls that no provider (hook server) can take yet wait in queues, one for each [priority]. This file keeps the higher priorities
-// from starving the lower ones. Each priority is guaranteed a share of a provider's calls in flight; see [priority.share]. The steps of a
-// login have one share together, and so form a share group. Every other priority is a group by itself.
+// from starving the lower ones. Each priority except priorityLateLogin is guaranteed a share of a provider's calls in flight; see
+// [priority.share]. The steps of a login have one share together, and so form a share group. Every other priority is a group by itself.
 //
 // A provider has two bounds: an adaptive [limit], and a fixed capacity that HTTP/2 streams, MaxConnections and [Limits] set. A call within
 // its share may exceed the adaptive limit, but never the capacity. If the highest priority took all free capacity, no share could be

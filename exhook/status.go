@@ -14,7 +14,7 @@ import (
 // Status is a read-only snapshot of an upstream for the API and the metrics. It is refreshed every 100 ms unless the upstream is idle. Its
 // lists are never nil, except Unserved.
 //
-// A provider is a gRPC server behind mqedge, and registers the hooks that it wants. An EMQX node loads that list with OnProviderLoaded.
+// A provider is a gRPC server behind mqedge, and registers the hooks that it wants. EMQX nodes load the merged list with OnProviderLoaded.
 type Status struct {
 	Name         string           `json:"-"`
 	Providers    []ProviderStatus `json:"-"`             // The API shows each provider with its endpoint.

@@ -32,6 +32,7 @@ const (
 	// maxIdempotentWait ends step 2 if too few idempotent hooks (authenticate and authorize) are called.
 	maxIdempotentWait = 10 * time.Second
 	// During a trial, an unanswered idempotent hook is also sent to a second provider after minTrialHedge plus twice the usual latency.
+	// Hooks.HedgeAfter replaces that delay if it is set.
 	minTrialHedge = 200 * time.Millisecond
 )
 
