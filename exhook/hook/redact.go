@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Redact removes possible secrets from text, a hook server's error message, which may repeat a password from the request. It replaces each
-// value of the request that occurs in text with "…". Values of less than three bytes stay, as they would match everywhere.
+// Redact removes possible secrets from text, a hook server's error message, which may repeat a password from the request. It replaces the
+// request's values with "…", except those that describe the EMQX node. Values under three bytes stay, as they would match everywhere.
 func Redact(m Method, request []byte, text string) string {
 	const minLength = 3
 	props := m.Hook.properties()

@@ -77,7 +77,7 @@ func Neutral(h Hook) (string, bool) {
 // Allow is CONTINUE, so EMQX asks other exhook servers as well. Deny is final.
 //
 // A publish is denied by returning its message with the header allow_publish set to "false". withPayload says whether that message
-// includes the payload. Set it only for EMQX 4.3, which ignores the header and publishes the returned message.
+// includes the payload. That takes time, so set it only for EMQX 4.3, which ignores the header and publishes the returned message.
 func AppendFallback(dst []byte, h Hook, f Fallback, request []byte, withPayload bool) ([]byte, bool) {
 	switch {
 	case f == Ignore && h != ProviderUnloaded:
