@@ -196,7 +196,7 @@ func (c *Cache) ReserveConfiguration(n int64) error {
 }
 
 // ReserveComponents charges the memory for the listeners, upstreams and endpoints that a reload adds. If that fails, the memory is withheld
-// from new clients, so that a retry can succeed.
+// from new clients, so that a retry can succeed. After a success nothing is withheld, because later reloads will not need it again.
 func (c *Cache) ReserveComponents(n int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
