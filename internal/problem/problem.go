@@ -4,8 +4,8 @@ package problem
 
 import "time"
 
-// RestartAdvice marks the error of a failed reload or upgrade that a restart would fix. Package edge/problems searches the error's text for
-// these words. An error type would not work, because an upgrade's error comes from another process.
+// RestartAdvice must be in the error of a failed reload or upgrade that a restart would fix. Package edge/problems searches the error's
+// text for these words. An error type would not work, because an upgrade's error comes from another process.
 const RestartAdvice = "restart mqedge"
 
 // Severity is how urgent a problem is.
