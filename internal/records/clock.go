@@ -48,16 +48,17 @@ func (c *clock) admits(stamp, stored uint64, now time.Time) bool {
 }
 
 // rebaseIfEnding lets a restored record expire although the local time has jumped back. It changes only a record whose stamp is ahead. If
-// Until or Remembered was less than endsSoon away when the record was saved, it is recomputed from now.
+// Until or Remembered was past or less than endsSoon away at the time of the highest restored stamp, it is recomputed from now.
 //
-// For example, a host stops at noon and restarts with its clock at 1970. A record that had one minute left at noon now ends in one minute,
-// and not decades later. A record that had an hour left is unchanged, so that it ends at the right time once the clock is set.
+// For example, a host writes its last record at noon, and restarts with its clock at 1970. A record that had one minute left at noon now
+// ends in one minute, and not decades later. A record that had an hour left is unchanged, so that it ends at the right time once the clock
+// is set.
 func (c *clock) rebaseIfEnding(r Record, now time.Time) Record {
 	if !isAhead(r.Stamp, now) {
 		return r
 	}
 	shifted := func(end time.Time) time.Time {
-		remaining := end.Sub(timeOf(c.highestRestored)) // The highest stamp approximates the time of the save.
+		remaining := end.Sub(timeOf(c.highestRestored)) // The highest stamp is the last known time before the restart.
 		sameClockAsStamp := end.After(timeOf(r.Stamp))  // Otherwise the record was written while the clock was already behind.
 		if sameClockAsStamp && remaining < endsSoon {
 			return now.Add(remaining)

@@ -48,8 +48,8 @@ func (r Record) SameVersion(other Record) bool {
 	return r.Stamp == other.Stamp && r.Owner == other.Owner
 }
 
-// Written returns roughly when the record was written. A stamp exceeds all stamps that its writer has seen, so the result can be too
-// late if any member's clock is ahead.
+// Written returns roughly when the record was written. A stamp normally exceeds all stamps that its writer has seen, so the result can be
+// too late if any member's clock is ahead.
 func (r Record) Written() time.Time { return timeOf(r.Stamp) }
 
 // Host returns the owner's host name. A member's name has the form HOST~STARTTIME.

@@ -21,8 +21,7 @@ const maxEnded = 16384
 // table holds either the shared (gossiped) or the local records of a [Store]. Each table has its own limits, so that other gossip members
 // cannot crowd out local records.
 //
-// A record is in force until the time Record.Until, or until it is deleted. It has then "ended", but is kept as a tombstone until
-// Record.Remembered, so that gossip cannot bring back an older version.
+// A record has "ended" once it is deleted or Record.Until has passed. It is then kept as a tombstone until Record.Remembered.
 type table struct {
 	kinds map[string]map[string]entry // By kind, then by key.
 	// These fields count only the entries that are not marked as ended.
