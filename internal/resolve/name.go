@@ -119,8 +119,8 @@ func (n *Name) ExpectsLate() bool {
 	return len(n.pending) > 0 && time.Now().Before(n.lateUntil)
 }
 
-// tryCandidates queries the names in order, until the host is found. They are the host with each search domain of resolv.conf. n.mu is
-// held.
+// tryCandidates queries the names in order, until the host is found. They are the host by itself and with the search domains of
+// resolv.conf. n.mu is held.
 func (n *Name) tryCandidates(ctx context.Context, names []string) (tried []candidate) {
 	earlierQueries := maps.Clone(n.pending) // A query of an earlier lookup may end before the loop reaches its name. Keep its result.
 	for _, name := range names {
