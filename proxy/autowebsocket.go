@@ -27,8 +27,9 @@ func (s *Settings) asksForMQTT(peer *access.Peer, r *http.Request) bool {
 	}
 	request := requestOf(MQTTOverWebSocket, r)
 	request.BeforeConnect = true
-	// Routes may match on the client id or user name, but CONNECT has not arrived yet. AnyName assumes that both will match. It stays off
-	// if the request has no subprotocol and an HTTP route applies, because the request is then probably meant for the web application.
+	// Routes may match on the client id or user name, but CONNECT has not arrived yet. AnyName assumes that both will match, except on
+	// routes that refuse. It stays off if the request has no subprotocol and an HTTP route applies, because the request is then probably
+	// meant for the web application.
 	request.AnyName = offer == ws.OffersMQTT || !httpRouteApplies
 	asMQTT, _ := s.Decide(peer, request)
 	to := asMQTT.Upstream()

@@ -11,7 +11,7 @@ import (
 // awaitedClient times one step of a connection's [setup] in which the client has to send something: a PROXY header, a TLS handshake or
 // CONNECT, for example. Waits for a rate limit or an endpoint are not timed, because they are not the client's fault.
 //
-// It is a field of the setup, and has its own list links, so that waiting allocates nothing.
+// It is part of the setup, and has its own list links, so that waiting allocates nothing.
 type awaitedClient struct {
 	reclaimer *reclaimer
 	setup     *setup // Only begin uses it, because other goroutines must not read a setup.

@@ -85,7 +85,7 @@ func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission 
 	a := grpcrelay.Admission{Source: g.peer.Addr().Addr(), Release: release}
 	if refused != nil {
 		a.Code, a.Text = grpcStatusOf(refused.reason), "mqedge: "+refused.text()
-		if refused.reason == reason.NoRoute { // Add a detail for the log only. The client must not learn about the routes.
+		if refused.reason == reason.NoRoute { // Add this detail only after a.Text is set. The client must not learn about the routes.
 			refused.err = s.missingServerName(&g.conn.client, &g.peer, request)
 		}
 		g.conn.logRequest(accesslog.Record{

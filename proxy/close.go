@@ -45,8 +45,8 @@ func (c *conn) Close(why string, within time.Duration) {
 	}
 }
 
-// closeForShutdown closes the connection gracefully. An MQTT client that has not sent CONNECT yet is closed at once. With TemporaryConnack,
-// it may send its CONNECT first, and is then refused with a CONNACK.
+// closeForShutdown closes the connection gracefully. On a listener with protocol mqtt, a client that has not sent CONNECT yet is closed at
+// once. With TemporaryConnack, it may send its CONNECT first, and is then refused with a CONNACK.
 func (c *conn) closeForShutdown(maxWait time.Duration) {
 	s := c.listener.settings.Load()
 	getsNoResponse := s.Protocol == MQTT && !s.TemporaryConnack

@@ -133,8 +133,8 @@ func (c *conn) Revoked() bool {
 	return s.Certificates != nil && s.Certificates.Revoked(chains)
 }
 
-// reportArrival tells [Settings].Arrived which endpoint has accepted a new client. The report names no endpoint if lease is zero, or if
-// the endpoint's CONNACK has refused the client.
+// reportArrival tells [Settings].Arrived which endpoint has accepted a new or adopted client. The report names no endpoint if lease is
+// zero, or if the endpoint's CONNACK has refused the client.
 func (c *conn) reportArrival(upstream string, lease balancer.Lease, session served.Session) {
 	arrived := c.listener.settings.Load().Arrived
 	if arrived == nil {

@@ -75,8 +75,8 @@ func (s *setup) identify(fields *forwarded.Fields) error {
 	return nil
 }
 
-// setClient stores the client's address, common name and server name for the access log and the admin API. It does nothing unless they
-// differ from those of the connection, as when a load balancer forwards the client.
+// setClient stores the client's address, common name and server name for the access log and the admin API. It does nothing unless a load
+// balancer has forwarded the client, or its address or server name differs from the stored value.
 func (s *setup) setClient(client *access.Client) {
 	if !client.Forwarded() && client.ServerName() == s.client.serverName() && client.Addr() == s.client.realAddr() {
 		return

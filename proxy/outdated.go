@@ -17,7 +17,7 @@ import (
 
 // A reload can tighten a listener's TLS settings while clients are connected. A connection is "outdated" if the new settings would refuse
 // its handshake. Such clients are reported to the operator but not disconnected, because one wrong file could take a whole fleet offline.
-// Only their new HTTP requests and gRPC calls are refused.
+// But their next HTTP request or gRPC call is refused, which usually also closes that connection.
 
 // checkHandshake returns a refusal if the current TLS settings would not admit the handshake that x describes, and otherwise nil.
 func (s *Settings) checkHandshake(x *extra) *refusal {

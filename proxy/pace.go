@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// paceStep is the shortest sleep of a [pacer]'s goroutine. It does not lower the rate, because tokens accumulate during the sleep.
+// paceStep is the shortest timer that a [pacer]'s goroutine sets. It does not lower the rate, because tokens accumulate meanwhile.
 const paceStep = 5 * time.Millisecond
 
 var (
@@ -21,8 +21,8 @@ var (
 	errLeftQueue = errors.New("the client closed the connection while it waited")
 )
 
-// pacer limits the rate of new connections by making them wait. Its [admit.Gate] is a token bucket with a queue. While connections are
-// queued, a goroutine wakes each of them when the gate admits or refuses it.
+// pacer limits the rate of new connections, or of full TLS handshakes, by making clients wait. Its [admit.Gate] is a token bucket with a
+// queue. While connections are queued, a goroutine wakes each of them when the gate admits or refuses it.
 type pacer struct {
 	serving *sync.WaitGroup // The listener's wait group, to which the goroutine is added.
 

@@ -14,7 +14,7 @@ const (
 	// allow for a lost segment or two.
 	silentAfter = 5 * time.Second
 	// slowAfter is how long a client that has sent something may take for one step. A small device can compute for many seconds in its
-	// handshake. EMQX itself allows 15 s.
+	// handshake, so a pause within a step does not make it slow. EMQX itself allows 15 s.
 	slowAfter = 20 * time.Second
 	// rankingLifetime is how long a [slowRanking] is reused, so that a flood at a full limit does not cause a search for each connection.
 	rankingLifetime = 250 * time.Millisecond
