@@ -95,7 +95,7 @@ func cutSegments(path, prefix string) (rest string, ok bool) {
 	return path[end:], decode(path[:end]) == prefix
 }
 
-// leavesRoot reports whether any kind of server could read "." or ".." segments, or a leading //host, in a stripped path. The routes have
+// leavesRoot reports whether any known server could read "." or ".." segments, or a leading //host, in a stripped path. The routes have
 // checked only the path with its prefix, so such a request could reach a path that they do not allow.
 func leavesRoot(path string) bool {
 	_, all, err := interpretationsOf(path)

@@ -12,7 +12,7 @@ type Routes[U any] struct {
 	Table *route.Table
 	// Choices has one entry for each rule of Table, in the same order, and a last entry for clients that match no rule.
 	Choices []Choice[U]
-	// PassedThrough is set if rules match on the TLS server name, but mqedge does not terminate TLS. It then reads the ClientHello itself.
+	// PassedThrough is set if a TCP listener passes TLS through, and has rules on the server name. mqedge then reads the ClientHello.
 	PassedThrough bool
 }
 

@@ -8,7 +8,7 @@ func (p *Policy[U]) LacksServerName(peer *Peer, r *Request) bool {
 	}
 	d, _ := p.Decide(peer, r)
 	// d.position is the route that matches the usual reading of the path. d.Choice differs if the client was refused before routing,
-	// or because its path is ambiguous. A server name might not help in those cases.
+	// or if another reading of the path has led to a refusal or a redirect. A server name might not help in those cases.
 	gotUsualRoute := d.Choice == &p.Routes.Choices[d.position]
 	if !gotUsualRoute || d.Client.ServerName() != "" {
 		return false
