@@ -63,7 +63,8 @@ func (w *writer) serveFlush() {
 }
 
 // waitForLines waits for a line, and then collects more until [writer.nextWrite]. Waking this goroutine for each line would cost up to a
-// tenth of the CPU time of a short connection without TLS. The first line after a pause is written at once.
+// tenth of the CPU time of a short connection without TLS, in the Go scheduler and in futex calls. The first line after a pause is written
+// at once.
 func (w *writer) waitForLines(ctx context.Context) {
 	l := w.log
 	select {
