@@ -18,7 +18,7 @@ const (
 	NoHooks Clients = iota
 	// Calls are gRPC connections that are not known to be for hooks. They get a quarter of the reserve.
 	Calls
-	// SomeHooks are a mix of hooks and other clients. If nothing else is free, they get 3/4 of the reserve until their protocol is known.
+	// SomeHooks may be gRPC or any other protocol. If nothing else is free, they get 3/4 of the reserve until their protocol is known.
 	SomeHooks
 	// OnlyHooks are gRPC connections to a listener that serves hooks. They get the whole reserve.
 	OnlyHooks

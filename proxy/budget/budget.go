@@ -129,7 +129,7 @@ func (b *Budget) Force(u Use, cost Amount) {
 	b.add(u, cost)
 }
 
-// Release undoes Take or Force.
+// Release undoes Take, TakeSpare, Force or Await.
 func (b *Budget) Release(u Use, cost Amount) { b.Force(u, Amount{}.minus(cost)) }
 
 // SetAside withholds n more bytes of the free memory from all uses, or returns them if n is negative. It is for charged buffers that are

@@ -10,8 +10,8 @@ const (
 	minHeadroomCap     = 32 << 20
 )
 
-// KeepForChanges sizes the headroom. The arguments are the bytes needed to parse the configuration, and the largest file that it names
-// (0 if there is none).
+// KeepForChanges sizes the headroom. The arguments are the bytes needed to parse the configuration, and to parse the largest file that it
+// names (0 if there is none).
 func (b *Budget) KeepForChanges(configuration, file int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -21,8 +21,8 @@ func (b *Budget) KeepForChanges(configuration, file int64) {
 	}
 }
 
-// TakeForChange charges n bytes for parsing a file, or returns false if they do not fit. It has the same limit as a [Backlog]. The charge
-// needs no release: it ends when the process's memory is next measured.
+// TakeForChange charges n bytes for parsing a file, or returns false if they do not fit. It may exceed the free memory by the overdraft
+// (see overdraftDivisor), but must leave the reserve for hooks. The charge needs no release: it ends when memory is next measured.
 func (b *Budget) TakeForChange(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -11,8 +11,8 @@ type queued struct {
 	granted chan struct{} // closed when cost is charged
 }
 
-// Await waits until the budget has room for an HTTP request, and then charges cost to [Request]. Call it after [Budget.Take] has refused.
-// Room often appears soon: other requests end, and the next measurement of the real usage replaces their high estimates.
+// Await waits until a measurement of the real usage finds capacity for an HTTP request, and then charges cost to [Request]. Call it after
+// [Budget.Take] has refused. Capacity often appears soon: other requests end, and the measurement replaces their high estimates.
 //
 // It returns false if ctx ends first, or at once if too many requests are waiting. Each of them holds a connection open.
 func (b *Budget) Await(ctx context.Context, cost Amount) bool {
