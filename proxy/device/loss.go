@@ -49,8 +49,8 @@ func (e *End) Loss() Loss {
 }
 
 // RepeatedLoss reports whether a device keeps losing its connection in the same way, and returns a summary of those losses. losses has one
-// entry for each connection, the latest first. It must begin with a run of at least minRepeats similar losses, and that run must be more
-// than half of the list. A flag is set in the summary if any loss of the run has it.
+// entry for each connection, the latest first. found is true if it begins with a run of at least minRepeats similar losses, and that run is
+// more than half of the list. A flag is set in the summary if any loss of the run has it.
 func RepeatedLoss(losses []Loss) (repeated Loss, found bool) {
 	repeats := 0
 	for _, l := range losses {
