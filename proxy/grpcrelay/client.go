@@ -159,7 +159,7 @@ func (cl *Client) handleHeaders(f frame) error {
 }
 
 // startCall creates the call for a new stream, and passes it to the handler. If Options.Buffered selects the call, the handler gets it only
-// when its whole request has arrived.
+// when its whole request has arrived, or when it is refused.
 func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	g := cl.group
 	c := reuse(&g.spareCalls)

@@ -81,8 +81,8 @@ func (g *Group) Flush() {
 	g.turnTime = 0
 }
 
-// Tick handles deadlines, drains and pings. While the group is Busy, call it at intervals below Options.Margin, so that a call that times
-// out gets its status before the client's own deadline. Otherwise once a second is enough.
+// Tick handles deadlines, drains and pings. While the group is Busy, call it at intervals below Options.Margin, so that a buffered call
+// that times out gets its status before the client's own deadline. Otherwise once a second is enough.
 func (g *Group) Tick(now time.Time) {
 	g.turnTime = max(g.turnTime, int64(now.Sub(g.start)))
 	g.wheel.advance(g.now())

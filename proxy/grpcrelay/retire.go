@@ -9,7 +9,7 @@ const (
 	// retireAfterID is the stream ID from which a connection is retired. At 1,000 calls a second, the remaining eighth of the IDs leaves a
 	// day and a half to find an idle moment.
 	retireAfterID = (maxStreamID + 1) / 8 * 7
-	// retireInterval is the minimum time between two retirements. EMQX up to 5.8.8 takes 5 s to replace a closed connection.
+	// retireInterval is the minimum time between two retirements. It exceeds the 5 s that EMQX up to 5.8.8 takes to reconnect.
 	retireInterval = int64(6 * time.Second)
 	// A connection is preferably retired after it has been idle for minPause. After maxRetirePauseWait, any idle moment will do.
 	maxRetirePauseWait = int64(5 * time.Second)
