@@ -22,7 +22,7 @@ func Classify(connect []byte, webSocket bool) Reason {
 	if obstacle := classify(&f); obstacle != None {
 		return obstacle
 	}
-	// Over WebSocket, Prepare cannot add a delay: EMQX would drop the delayed will when the connection closes and ends the session.
+	// Over WebSocket, no delay may be added: EMQX would drop the delayed will when the connection closes and ends the session.
 	if webSocket && hasUndelayedWill(&f) {
 		return WillWithoutDelay
 	}

@@ -29,14 +29,14 @@ const (
 	finished
 )
 
-// Patience is how many ticks (calls of [Move.Tick]) a Move waits for the old node's first PINGRESP. The timeouts below are longer, because
-// the client loses its connection if one of them expires.
+// Patience is how many ticks (calls of [Move.Tick]) a Move waits for the old node's PINGRESP before each login. The timeouts below are
+// longer, because the client loses its connection if one of them expires.
 const Patience = 6
 
 const (
 	// newNodeTimeoutTicks is how many ticks a takeover may take after the new node has accepted the client.
 	newNodeTimeoutTicks = 2 * Patience
-	// returnTimeoutTicks is how many ticks the phase returning may take.
+	// returnTimeoutTicks is the timeout for the old node's PINGRESPs in the phase returning. Other data can restart it; see [Move.Tick].
 	returnTimeoutTicks = 3 * Patience
 )
 
