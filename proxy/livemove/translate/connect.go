@@ -5,9 +5,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// In a live move, mqedge takes a client's session over at another EMQX node, while the client stays connected. That works only if the
-// session outlives the old connection for a short time, the grace, and if the will is delayed as long. This file rewrites a client's
-// CONNECT to ask for both. MQTT 3 cannot express them, so an MQTT 3 CONNECT is translated to MQTT 5.
+// In a live move, mqedge takes a client's session over at another EMQX node, while the client stays connected. The takeover must neither
+// end the session nor publish the will. So this file raises the session expiry and the will delay in a client's CONNECT to a short time,
+// the grace. MQTT 3 cannot express them, so an MQTT 3 CONNECT that needs them is translated to MQTT 5.
 
 // Settings are an upstream's live_move configuration. The times are in seconds. The zero value changes nothing.
 type Settings struct {
@@ -69,8 +69,8 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 		t.terms.Grace = s.Grace
 		f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.terms.Expiry, s.Grace))
 	}
-	// A takeover would publish a will without a delay, so add the delay even if the expiry stays 0. It does not postpone the will after a
-	// real disconnect, because the session then ends at once.
+	// A takeover would publish a will without a delay, so add the delay even if the expiry stays 0. With that expiry, a real disconnect
+	// ends the session, which still publishes the will at once.
 	if s.delaysWill(c) {
 		f.WillProperties = f.WillProperties.With(mqtt.WillDelay, s.Grace)
 	}
