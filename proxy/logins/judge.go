@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// coverDelay is how long an outer subject (see [Judge]) must keep failing before it gets the whole blame, and its inner subjects are reset
-// to [Fine]. A shorter failure may be a false alarm, because failed logins are known sooner than successful ones.
+// coverDelay is how long an outer subject (see [Judge]) must keep failing before the inner subjects that it covers are reset to [Fine].
+// A shorter failure may be a false alarm, because failed logins are known sooner than successful ones.
 const coverDelay = 10 * time.Second
 
 // Subject is a listener, an upstream, or an endpoint with its upstream.
@@ -21,8 +21,8 @@ func (s Subject) isEndpoint() bool { return s.Endpoint != "" }
 
 // Judge finds the subjects at which logins fail, and keeps a [History] for each subject. The zero value is ready to use.
 //
-// A client passes a listener (the outermost subject), an upstream and an endpoint, so one fault can show at all three. A failing outer
-// subject "covers" the failures of the inner ones, and only the outer subject is reported.
+// A client passes a listener (the outermost subject), an upstream and an endpoint, so one fault can show at all three. An outer subject
+// "covers" an inner one if it fails at least as badly, and then only the outer subject is reported.
 type Judge struct {
 	histories map[Subject]*History
 }

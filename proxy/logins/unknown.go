@@ -68,8 +68,8 @@ func (h *History) likelyNewDevices(unknown failures, now time.Time) (devices fai
 	return devices
 }
 
-// isCrowd reports whether this many unknown clients count as devices. maxMany or more always do. So many clients overflow the [Log], which
-// then cannot tell who was served or keeps trying.
+// isCrowd reports whether this many unknown clients count as devices. maxMany or more always do, because a few thousand clients overflow
+// the [Log], which then cannot tell who was served or keeps trying.
 func (h *History) isCrowd(unknownClients int) bool {
 	if h.isMissingFleet() {
 		return unknownClients >= minCrowd
