@@ -10,7 +10,7 @@ import (
 )
 
 // TLS is what a PROXY v2 header says about the client's TLS connection, in the extensions (TLVs) that EMQX understands: ALPN, AUTHORITY
-// (the server name) and SSL. Section numbers refer to HAProxy's specification of the PROXY protocol.
+// (the server name) and SSL. See section 2.2.1 of the PROXY protocol specification.
 type TLS struct {
 	ALPN, ServerName string
 	Version          string // as OpenSSL names it; "" unless the client is known to use TLS
