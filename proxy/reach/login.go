@@ -65,7 +65,7 @@ type Login struct {
 	Header   []byte // The PROXY header, if any. Run may append to it, to send it in one write with the next bytes.
 
 	Timeout     time.Duration // How long each endpoint may take to respond. It also limits retries; see retryGrace.
-	MaxTimeout  time.Duration // Replaces Timeout while no other endpoint would respond faster.
+	MaxTimeout  time.Duration // The wait is extended from Timeout up to this while no other endpoint would respond faster.
 	OneEndpoint bool          // Once any bytes were sent to an endpoint, no other is tried.
 
 	Upgrade       Upgrade        // nil without WebSocket

@@ -111,7 +111,7 @@ func (l *Login) discard(lease balancer.Lease) bool {
 }
 
 // PublishWill makes the broker publish the will of a client that was lost during a live move. It logs in at the endpoint of a lease that
-// the caller holds, and closes without DISCONNECT. resumes is true if the client itself connects without Clean Start.
+// the caller holds, and closes without DISCONNECT. resumes is true if the client has a persistent session and does not set Clean Start.
 func (l *Login) PublishWill(lease balancer.Lease, resumes bool) {
 	extra, r, accepted := l.extraLogin(lease, l.Connect)
 	if !accepted {
