@@ -126,7 +126,8 @@ func explainClientCertificate(bad *tls.CertificateVerificationError, now time.Ti
 		return Explanation{"the client's certificate was issued" + issuer + ", which is not in tls.client_ca_file", remedyUnknownCA}
 	}
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](bad.Err)
-	if ok && invalid.Reason == x509.Expired && now.After(invalid.Cert.NotAfter) { // The loop above has ruled out the certificates that the client sent.
+	// The loop above has ruled out the certificates that the client sent.
+	if ok && invalid.Reason == x509.Expired && now.After(invalid.Cert.NotAfter) {
 		return Explanation{
 			fmt.Sprintf("the CA %q in tls.client_ca_file has expired", invalid.Cert.Subject.CommonName),
 			"add the CA's renewed certificate to the file, or set tls.client_expiry_grace",
