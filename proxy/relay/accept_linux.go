@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// On Linux, an [Acceptor] accepts connections inside an event loop. It runs as a coroutine, which yields to the loop instead of blocking.
+// If the relay has event loops, an [Acceptor] runs in one of them as a coroutine, which yields to the loop instead of blocking.
 
 // acceptBatch is how many connections are accepted before the other coroutines may run.
 const acceptBatch = 64

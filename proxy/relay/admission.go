@@ -29,7 +29,7 @@ func (w waiter) Wake() { w.acceptor.wake() }
 
 // awaitAdmission waits until the budget has capacity for a connection. It returns net.ErrClosed after Close.
 //
-// On systems other than Linux, the acceptor may already hold one accepted connection while it waits.
+// Without event loops, the acceptor may already hold one accepted connection while it waits.
 func (a *Acceptor) awaitAdmission() (budget.Admission, error) {
 	b := a.relay.budget
 	for {

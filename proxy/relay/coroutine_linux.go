@@ -43,7 +43,7 @@ type coroutine struct {
 
 const (
 	// Connected clients have priority over new ones. So in each iteration of the loop, coroutines get half as much time as the other work
-	// has taken, within these bounds. A running coroutine is not interrupted. For scale, a TLS handshake takes 0.2 ms, or 1 ms with RSA.
+	// has taken, within these bounds. A running coroutine is not interrupted. A full TLS handshake takes 0.2 ms, or 1 ms with RSA.
 	minCoroutineShare = 100 * time.Microsecond
 	maxCoroutineShare = 2 * time.Millisecond
 	// maxIdleCoroutines is how many coroutines a loop keeps for reuse.

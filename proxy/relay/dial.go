@@ -60,8 +60,8 @@ func (c *Conn) DialWith(dial func(context.Context) (*Conn, error)) (*Conn, error
 	return d, nil
 }
 
-// Commit decides what happens to c, a connection from [Conn.Dial], if its client is aborted. Before Commit, c may be reset. After Commit, c
-// is closed normally, so that the bytes written to it are delivered.
+// Commit decides what happens to c, a connection from [Conn.Dial], if its client is aborted. Before Commit, c may be reset. After Commit,
+// the abort does not reset c, so that the bytes written to it are delivered.
 func (c *Conn) Commit() { c.committed.Store(true) }
 
 // Reset closes the connection with RST. Unsent bytes are dropped, and the peer's socket fails at once, even if the peer has not accepted

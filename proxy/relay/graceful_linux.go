@@ -7,8 +7,8 @@ import (
 )
 
 // A graceful close sends the client a final packet, such as DISCONNECT, before the connection ends. That packet must not land inside
-// another one, or interrupt a QoS 2 exchange. The pair's [Follower] parses the relayed bytes to find a safe moment. This file implements
-// the graceful close for event loops.
+// another one. The close also waits a limited time for open QoS 2 exchanges. The pair's [Follower] parses the relayed bytes to find a safe
+// moment. This file implements the graceful close for event loops.
 
 // CloseGracefully implements Pair.
 func (p *loopPair) CloseGracefully(why Reason, final []byte, maxWait time.Duration) {

@@ -36,7 +36,8 @@ const (
 	maxFIFOWait = 250 * time.Millisecond
 
 	// A loop that has at least manyCoroutines waits up to maxSilentWait for a client's first bytes before it begins the setup. With fewer
-	// coroutines the setup begins at once, so that the listener's limits apply early.
+	// coroutines, waiting would hardly help the garbage collector. The setup then begins as soon as it gets the turn, so that the
+	// listener's limits apply early.
 	manyCoroutines = 256
 	maxSilentWait  = time.Second
 )
@@ -99,8 +100,8 @@ func (l *loop) giveHandshakeTurns() {
 
 // postpones reports whether w must wait for its first bytes although the turn is free.
 //
-// Nothing is postponed while the budget is short. Only a setup can refuse a client, so postponed clients that are over a limit would keep
-// their share of the budget, and slow devices would be closed to make room.
+// Nothing is postponed unless the budget is ample. Only a setup can refuse a client, so postponed clients that are over a limit could
+// exhaust the budget, and slow devices would be closed to make room.
 func (l *loop) postpones(w *waitingHandshake) bool {
 	crowded := l.coroutines >= manyCoroutines
 	maySendSoon := w.isSilent() && l.wokeAt.Sub(w.since) < maxSilentWait

@@ -36,9 +36,12 @@ func (c *Conn) readPolled(p []byte) (int, error) {
 	return got.n, err
 }
 
-// In a fast transfer, a goroutine's reads never block. If it occupies the netpoller's thread or the last free processor (P), it holds up
-// all event loops that wait in the netpoller; see poller_linux.go. So it yields after yieldAfter reads in a row, about once a millisecond.
-// The loops can still be delayed if other programs keep the kernel from running that thread.
+// In a fast transfer, a goroutine's reads may never block. If it occupies the netpoller's thread or the last free processor (P), it holds
+// up all event loops that wait in the netpoller; see poller_linux.go. So it yields after yieldAfter reads in a row, about once a
+// millisecond.
+//
+// The loops can still be delayed if other programs keep the kernel from running that thread. Always waiting directly in epoll would avoid
+// that delay. But even idle loops would then keep their processors, and leave only two for all HTTP traffic of a large host.
 const yieldAfter = 32
 
 func (c *Conn) countRead(err error) {

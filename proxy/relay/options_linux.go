@@ -67,8 +67,8 @@ func (t TCP) adjustProbes(fd int) {
 }
 
 // Adopt applies t to a socket that was inherited in an upgrade of mqedge. It does nothing if t has a user timeout. It removes two
-// leftovers: the user timeout that older versions set by default, and the frequent probes with which the previous process tested the
-// endpoint.
+// leftovers: the user timeout that older versions set by default, possibly many upgrades ago, and the frequent probes with which the
+// previous process tested the endpoint.
 func (t TCP) Adopt(fd int) {
 	if t.UserTimeout > 0 {
 		return

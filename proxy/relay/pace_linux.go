@@ -9,12 +9,12 @@ import (
 // This file chooses the way of waiting for events that costs an event loop the least CPU time. A loop can wait in Go's netpoller, or
 // "directly", in a raw epoll_wait during which it keeps its processor (P). See poller_linux.go.
 //
-// Direct waits are cheaper, but only while sysmon, the Go runtime's monitor thread, sleeps. Any timer or ordinary system call wakes sysmon.
+// Direct waits are cheapest while sysmon, the Go runtime's monitor thread, sleeps. Any timer or ordinary system call wakes sysmon.
 // It then keeps interrupting direct waits, and sleeps again only when it finds all processors idle. So after an interruption the loops back
 // off: they wait in the netpoller for a moment, which leaves their processors idle.
 //
-// A backoff can fail, for example because other goroutines keep sysmon awake. After several failures, backoffs are suspended for a while,
-// and only busy loops wait directly.
+// A backoff can fail, because Go does not promise that sysmon then sleeps, and other goroutines can keep it awake. After several failures,
+// backoffs are suspended for a while, and only busy loops wait directly.
 
 // These thresholds measure how busy a loop is, in turns (iterations) per tick (100 ms).
 const (

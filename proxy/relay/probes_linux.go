@@ -5,7 +5,7 @@ import "math"
 // Turning on TCP keepalive probes for an endpoint's socket takes four system calls, about 5 % of the CPU time of a connection without TLS.
 // This file postpones those system calls. [loop.sweep] makes them when it next visits the connection, within about five seconds.
 //
-// Most short connections have ended by then, and in a reconnect storm the logins go first. The first probe is still sent on time, because
+// Most short connections have ended by then, and in a reconnect storm most logins go first. The first probe is still sent on time, because
 // Linux measures the idle time from the last packet.
 //
 // The postponed settings are stored in the event loop. They are applied at once if the socket leaves that loop, for example in an upgrade.

@@ -7,8 +7,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// crypto/tls performs every TLS handshake. Afterwards the relay switches the connection to package record, which encrypts and decrypts the
-// TLS records from then on.
+// crypto/tls performs every TLS handshake. Afterwards the relay switches most connections to package record, which encrypts and decrypts
+// the TLS records from then on.
 //
 // This file defers that switch for a TLS 1.3 connection to an endpoint. The endpoint sends its session tickets after the handshake, and
 // only crypto/tls can store them. So the switch waits for the first payload, such as the endpoint's CONNACK.

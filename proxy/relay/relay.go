@@ -56,7 +56,8 @@ type Result struct {
 	Err    error // what broke, for ClientReset, UpstreamReset and InternalError
 	// ClientSilence is how long the client had sent nothing when a side ended, or else when the pair was closed. Its resolution is 100 ms.
 	ClientSilence time.Duration
-	// UpstreamSilence is the same for the endpoint. It is 0 if the client had a backlog, because the endpoint is not read during a backlog.
+	// UpstreamSilence is the same for the endpoint. It is 0 if the client had a backlog or was stalled, because backpressure then keeps
+	// the endpoint's bytes from being read.
 	UpstreamSilence time.Duration
 
 	FromClient, ToUpstream uint64 // bytes of payload, client to endpoint

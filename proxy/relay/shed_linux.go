@@ -10,8 +10,8 @@ import (
 // It then transfers some of its pairs (a client's connection with the connection to its endpoint) to another loop.
 //
 // A few pairs often cause most of the load, such as the consumers of a back end among thousands of quiet devices. Moving arbitrary pairs
-// would then hardly help. So a full loop measures the work of each pair for one tick (100 ms), and then splits that work evenly between
-// itself and the loop with the least load.
+// would then hardly help. So a full loop measures the work of each pair for one tick (100 ms), and then gives pairs to the loop with the
+// least load, so that both loops have about the same work.
 //
 // The busiest pair stays, and other pairs leave instead. Otherwise a client that fills a core by itself would be passed from loop to
 // loop forever.

@@ -10,7 +10,7 @@ import (
 // and a side (client or upstream). A socket that is not registered has the slot -1.
 //
 // A connection is first set up by a coroutine, and then relayed as a [Pair] of two sockets. Changing a socket's slot in between would cost
-// a call of epoll_ctl. So the sockets get the slot of their future pair during the setup, and loop.sockets finds them until the pair
+// a call of epoll_ctl. So the sockets reserve the slot of their future pair during the setup, and loop.sockets finds them until the pair
 // exists.
 
 type slotSide struct{ slot, side int32 }

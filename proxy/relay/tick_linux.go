@@ -58,7 +58,7 @@ func (l *loop) beginTick() {
 	l.regather(elapsedTicks)
 }
 
-// sweepShare returns how many of the n entries of loop.pairs the sweep has to visit after elapsedTicks.
+// sweepShare returns how many entries of a table of n pairs or streams a sweep has to visit after elapsedTicks.
 func sweepShare(n int, elapsedTicks int64) int {
 	return min((n/sweepTicks+1)*int(min(elapsedTicks, maxIdleTicks)), n)
 }
