@@ -22,7 +22,8 @@ type Condition[T any] interface {
 	Match(value T) bool
 }
 
-// Rule holds the conditions of one route. A client matches if it meets all of them. A nil or empty field sets no condition.
+// Rule holds the conditions of one route. A client matches if it meets all of them. A nil condition matches every client, and so
+// does an empty Protocols.
 type Rule struct {
 	Protocols  []string // the client must use one of them
 	Source     Condition[netip.Addr]
