@@ -18,6 +18,7 @@ type Conn interface {
 	Info() Info
 	// Traits returns the values by which an operator can select or block the client. The address is missing if a load balancer uses the
 	// connection for many clients. For a single response or call, only the address is set, and only if a load balancer has named it.
+	// The other values belong to its connection.
 	Traits() group.Client
 	// Destination returns the upstream that the client would reach if it reconnected now. That is empty if the client would be refused, if
 	// its listener has been removed, or if Info has no upstream. routedByShare says whether a route for a percentage of the clients
@@ -98,6 +99,7 @@ type Arrival struct {
 // values are sent to other processes and edges, so they must not change.
 type Session uint8
 
+// The values of Session.
 const (
 	Untold Session = iota // Unknown: the client asked for no session, speaks MQTT 3.1, was refused, or was adopted in an upgrade.
 	Resumed
