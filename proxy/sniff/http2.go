@@ -26,7 +26,8 @@ const (
 	hpackTableSize   = 4096
 )
 
-// maxStart is how many bytes [StartOf] accepts. A client may send 64 KiB of request data before it acknowledges the server's SETTINGS.
+// maxStart is how many bytes [StartOf] accepts. A client may fill its first flow-control window with 64 KiB of request data before it
+// acknowledges the server's SETTINGS.
 const maxStart = 128 << 10
 
 // PrefaceComplete reports whether b is long enough to tell if the connection begins with [Preface].
