@@ -165,8 +165,8 @@ func (w *frameWatcher) frameEnded() {
 	}
 }
 
-// violation describes the error code of an RST_STREAM or GOAWAY frame. Two codes are ambiguous: net/http also sends them, instead of status
-// 431, if a header is far too large or has one oversized field.
+// violation describes the error code of an RST_STREAM or GOAWAY frame. In GOAWAY, two codes are ambiguous: net/http also sends them,
+// instead of status 431, if a header is far too large or has one oversized field.
 func violation(kind http2.FrameType, code http2.ErrCode) error {
 	mayBeTooLarge := kind == http2.FrameGoAway && (code == http2.ErrCodeProtocol || code == http2.ErrCodeCompression)
 	if mayBeTooLarge {

@@ -9,7 +9,7 @@ import (
 )
 
 // net/http starts a goroutine for each HTTP/2 request as fast as it can read them. A request is "uncharged" until its handler has charged
-// it to the memory budget, or has refused it. A flood of uncharged requests could use up the memory. So mqedge stops reading from a
+// it to the memory budget, or has ended. A flood of uncharged requests could use up the memory. So mqedge stops reading from a
 // connection while it has maxUncharged of them.
 
 const (

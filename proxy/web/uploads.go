@@ -12,8 +12,8 @@ import (
 // budget. Its size is derived from the frames: DATA frames fill it, and net/http sends a WINDOW_UPDATE for the bytes that have left it.
 
 const (
-	// freeUpload is how many bytes may be buffered without a further charge, so that uploads continue even if the budget is full. Each
-	// request has paid for them already. They cover a frame, and the 4 KiB that net/http collects before it sends a WINDOW_UPDATE.
+	// freeUpload is how many bytes may be buffered without a further charge, so that uploads continue even if the budget is full. The
+	// requests' own charges include them. They cover a frame, and the 4 KiB that net/http collects before it sends a WINDOW_UPDATE.
 	freeUpload = maxFrameSize + 8<<10
 	// uploadRetry is how often a connection that waits asks the budget again.
 	uploadRetry = 250 * time.Millisecond
