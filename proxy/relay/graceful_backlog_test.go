@@ -40,7 +40,7 @@ func (g *rig) holdsBacklog() bool {
 	return s.fromClient.Load() > s.toUpstream.Load() || s.fromUpstream.Load() > s.toClient.Load()
 }
 
-func (l *pairState) state() *pairState { return l }
+func (p *pairState) state() *pairState { return p }
 
 func TestAPeerThatMissesBytesIsReset(t *testing.T) {
 	t.Parallel()

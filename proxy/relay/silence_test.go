@@ -7,7 +7,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-func (l *pairState) holdsBytes() bool { return l.fromUpstream.Load() > l.toClient.Load() }
+func (p *pairState) holdsBytes() bool { return p.fromUpstream.Load() > p.toClient.Load() }
 
 func TestAnEndpointIsSilentOnlyIfNothingWaitsForTheClient(t *testing.T) {
 	t.Parallel()
