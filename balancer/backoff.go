@@ -25,15 +25,14 @@ func (e *endpointState) beginBackoff(o Outcome) {
 	e.backoff.Store(until)
 }
 
-// endBackoff is called when the endpoint has accepted a connection, or has also served its client. A backoff that has refusedFlag ends only
-// if served is true.
-func (e *endpointState) endBackoff(served bool) {
+// endBackoff is called after a success. If the backoff has refusedFlag, merely accepting a connection does not end it.
+func (e *endpointState) endBackoff(p proof) {
 	until := e.backoff.Load()
 	if until == 0 {
 		return
 	}
 	afterRefusal := until&refusedFlag != 0
-	if served || !afterRefusal {
+	if p != acceptedConnection || !afterRefusal {
 		e.backoff.CompareAndSwap(until, 0)
 	}
 }

@@ -9,16 +9,16 @@ import (
 // does not count against its health.
 const (
 	// A port forwarder in front of a dead node also closes connections. So an endpoint counts as busy only if it has accepted a login within
-	// maxBusyTime.
-	maxBusyTime = 10 * time.Second
-	// It also counts as busy within probeGrace after a probe has restored it, because that probe may have used up the endpoint's rate.
+	// maxLoginAge.
+	maxLoginAge = 10 * time.Second
+	// It also counts as busy within probeGrace after a probe has restored it, because that probe counts towards max_conn_rate too.
 	probeGrace = 2 * time.Second
 	// A busyPeriod ends after maxBusyGap without a close, or when fewer than minBusyPercent of its connections were closed.
 	maxBusyGap     = 20 * time.Second
 	minBusyPercent = 10
 )
 
-// busyPeriod is a time in which an endpoint keeps closing new connections. Only the status uses it.
+// busyPeriod is a time in which an endpoint keeps closing new connections. It is only recorded for [EndpointStatus].BusyFor.
 type busyPeriod struct {
 	first, latest      time.Duration // The first and the latest close, on the clock of [Pool.now].
 	connects, failures uint64        // The endpoint's totals at the first close.
@@ -46,16 +46,16 @@ func (e *endpointState) inBusyPeriod(now time.Duration) bool {
 	return 100*failures >= minBusyPercent*connects
 }
 
-// isBusy reports whether err only shows that the endpoint is busy. Ejecting it would waste its capacity just when most clients need it.
-func (e *endpointState) isBusy(err error) bool {
+// closedBecauseBusy reports whether err is a close by a busy endpoint. Ejecting that endpoint would waste capacity when it is needed most.
+func (e *endpointState) closedBecauseBusy(err error) bool {
 	if !errors.Is(err, ErrUnanswered) {
 		return false
 	}
 	if isRecent(&e.restoredAt, e.pool.now(), probeGrace) {
 		return true
 	}
-	at := time.Duration(e.loggedInAt.Load())
-	return at != 0 && e.pool.now()-at <= min(e.pool.current.Load().FailTimeout, maxBusyTime)
+	at := time.Duration(e.loginAcceptedAt.Load())
+	return at != 0 && e.pool.now()-at <= min(e.pool.current.Load().FailTimeout, maxLoginAge)
 }
 
 // NoteLogin records that the endpoint at addr, if it is in the pool, has accepted a login that mqedge made as a check. Such a login counts
@@ -71,14 +71,15 @@ func (p *Pool) NoteLogin(addr string) {
 // noteLogin records that the endpoint has accepted a login. If the endpoint was ejected for closing connections, it was only busy, and is
 // restored. That holds even if the login began before the ejection: with slow logins, the ejection can precede the first CONNACK.
 func (e *endpointState) noteLogin() {
-	e.loggedInAt.Store(timestamp(e.pool.now()))
+	e.loginAcceptedAt.Store(timestamp(e.pool.now()))
 	if !e.ejected() {
 		return
 	}
 	e.mu.Lock()
-	ejection, wasBusy := e.ejections.Load(), e.unanswered
+	ejectionNumber := e.ejections.Load()
+	ejectedForClosing := e.lastWasUnanswered
 	e.mu.Unlock()
-	if wasBusy {
-		e.restore(ejection, servedClient, "a connection succeeded")
+	if ejectedForClosing {
+		e.restore(ejectionNumber, servedClient, "a connection succeeded")
 	}
 }

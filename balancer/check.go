@@ -49,9 +49,9 @@ type CheckOptions struct {
 	Rise     int           // successes in a row that restore an endpoint; default 2
 	Fall     int           // failures in a row that take it down; default 3
 
-	// OnLate is called at most once a minute while there are too many endpoints for the interval, with the time between two probes of one
-	// endpoint. It must not block. May be nil.
-	OnLate func(between time.Duration)
+	// OnLate reports that there are too many endpoints to probe each one every Interval. It is called at most once a minute, and must not
+	// block. It may be nil.
+	OnLate func(actualInterval time.Duration)
 }
 
 // maxProbes is how many probes run concurrently. It bounds file descriptors. With an interval of 5 s it is enough for 5,000 endpoints of
@@ -79,8 +79,8 @@ func (o CheckOptions) withDefaults() CheckOptions {
 // results are discarded. Only one Check may run at a time.
 func (p *Pool) Check(ctx context.Context, o CheckOptions) {
 	c := &checker{CheckOptions: o.withDefaults(), slots: make(chan struct{}, maxProbes)}
-	p.checked.Store(true)
-	defer p.checked.Store(false)
+	p.checkRunning.Store(true)
+	defer p.checkRunning.Store(false)
 	watched := make(map[*endpointState]context.CancelFunc)
 	var watchers sync.WaitGroup
 	for ctx.Err() == nil {
@@ -114,26 +114,26 @@ func (p *Pool) Check(ctx context.Context, o CheckOptions) {
 // checker is a running Check.
 type checker struct {
 	CheckOptions
-	slots    chan struct{} // holds one element for each running probe
-	onLateAt atomic.Int64  // when OnLate was last called, on the clock of [Pool.now]
+	slots          chan struct{} // holds one element for each running probe
+	lateReportedAt atomic.Int64  // when OnLate was last called, on the clock of [Pool.now]
 }
 
 // noteWait detects that probes are falling behind. waited is how long a probe has waited for a free slot. If that is an Interval or more,
 // noteWait records the real interval for the status, and calls OnLate.
 func (c *checker) noteWait(e *endpointState, waited time.Duration) {
 	if waited < c.Interval {
-		e.lateInterval.Store(0)
+		e.actualCheckInterval.Store(0)
 		return
 	}
 	realInterval := c.Interval + waited
-	e.lateInterval.Store(int64(realInterval))
+	e.actualCheckInterval.Store(int64(realInterval))
 	now := int64(e.pool.now())
-	lastCallAt := c.onLateAt.Load()
+	lastCallAt := c.lateReportedAt.Load()
 	calledRecently := lastCallAt != 0 && now-lastCallAt <= int64(time.Minute)
 	if c.OnLate == nil || calledRecently {
 		return
 	}
-	if c.onLateAt.CompareAndSwap(lastCallAt, now) {
+	if c.lateReportedAt.CompareAndSwap(lastCallAt, now) {
 		c.OnLate(realInterval)
 	}
 }
@@ -143,7 +143,7 @@ func (c *checker) noteWait(e *endpointState, waited time.Duration) {
 func (c *checker) watch(ctx context.Context, e *endpointState) {
 	next := time.NewTimer(rand.N(c.Interval))
 	defer next.Stop()
-	defer e.lateInterval.Store(0)
+	defer e.actualCheckInterval.Store(0)
 	for {
 		select {
 		case <-ctx.Done():
@@ -167,7 +167,7 @@ func (c *checker) watch(ctx context.Context, e *endpointState) {
 		if IsInconclusive(err) {
 			continue
 		}
-		if e.isBusy(err) {
+		if e.closedBecauseBusy(err) {
 			e.noteBusy()
 			continue
 		}
@@ -208,8 +208,9 @@ func isAlive(err error) bool {
 
 // recordCheck records the result of a probe of Check. began is when the probe started.
 //
-// The endpoint may also have been ejected because clients' connections failed. A successful check does not end that ejection, because it
-// may use a different port. But if the endpoint was ejected as unreachable, [Pool.Verify] probes it as soon as it has passed rise checks.
+// Independently of the check, an endpoint is ejected (taken out of use) when clients' connections fail. The check may use another port than
+// clients do, so it cannot end an ejection. [Pool.Verify] has its own probes for that. If the endpoint was ejected as unreachable, rise
+// successful checks in a row make Verify probe it early.
 func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall int) {
 	e.mu.Lock()
 	if !e.present.Load() {
@@ -226,8 +227,8 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 		e.forgetFailedLogins()
 	}
 	retryAt := e.retryAt.Load()
-	ejectedAsUnreachable := retryAt != 0 && e.wasUnreachable()
-	if ejectedAsUnreachable && e.check.rises == rise {
+	ejectedAsUnreachable := retryAt != notEjected && e.wasUnreachable()
+	if ejectedAsUnreachable && e.check.passedInARow == rise {
 		e.retryAt.CompareAndSwap(retryAt, min(retryAt, int64(e.pool.now())))
 		e.pool.wakeVerify()
 	}
@@ -271,8 +272,8 @@ func (e *endpointState) publishCheckStatus(before checkStatus) bool {
 func (e *endpointState) notifyCheck(failure, success string) {
 	switch {
 	case failure != "":
-		e.pool.notify([]Change{e.change(false, failure)})
+		e.notifyOutOfUse(failure)
 	case !e.unhealthy():
-		e.pool.notify([]Change{e.change(true, success)})
+		e.pool.notify([]Change{e.restoredChange(success)})
 	}
 }

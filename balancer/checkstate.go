@@ -19,10 +19,10 @@ const (
 // CheckState is the state of an endpoint's active health check. Pools use it, and so do the agents that check the nodes on their hosts. The
 // zero value is that of a new endpoint, which passes.
 type CheckState struct {
-	status checkStatus
-	rises  int    // successes in a row
-	falls  int    // failures in a row
-	reason string // why the latest probe did not succeed; empty if the endpoint is passing
+	status       checkStatus
+	passedInARow int
+	failedInARow int
+	reason       string // why the latest probe did not succeed; empty if the endpoint is passing
 
 	began time.Duration // when the latest probe began (see [Pool.now]); 0 if the status does not come from [Pool.Check]
 }
@@ -62,9 +62,9 @@ func (c CheckState) After(err error, rise, fall int) CheckState {
 
 // afterSuccess returns the state after a successful probe. A failing endpoint passes after rise successes in a row, any other at once.
 func (c CheckState) afterSuccess(rise int) CheckState {
-	c.rises++
-	c.falls = 0
-	needsMoreSuccesses := c.status == failing && c.rises < rise
+	c.passedInARow++
+	c.failedInARow = 0
+	needsMoreSuccesses := c.status == failing && c.passedInARow < rise
 	if needsMoreSuccesses {
 		return c
 	}
@@ -76,13 +76,13 @@ func (c CheckState) afterSuccess(rise int) CheckState {
 // afterFailure returns the state after a failed probe. An endpoint is failing after fall failures in a row. Until then, a leaving endpoint
 // keeps the reason that it has stated.
 func (c CheckState) afterFailure(err error, fall int) CheckState {
-	c.rises = 0
-	c.falls++
-	if c.falls >= fall {
+	c.passedInARow = 0
+	c.failedInARow++
+	if c.failedInARow >= fall {
 		c.status = failing
 	}
 	if c.status != leaving {
-		c.reason = fmt.Sprintf("check failed: %s (%d of %d)", Describe(err), min(c.falls, fall), fall)
+		c.reason = fmt.Sprintf("check failed: %s (%d of %d)", Describe(err), min(c.failedInARow, fall), fall)
 	}
 	return c
 }

@@ -5,8 +5,8 @@ import "time"
 // minFailuresToReport is how many connection attempts in a row must fail before [Contact] reports an error for an endpoint that has worked.
 const minFailuresToReport = 3
 
-// Contact tells operators whether mqedge can connect to an endpoint. It has no effect on health or on load balancing. The zero value
-// describes a working endpoint with an active health check.
+// Contact is an endpoint's reachability, as shown to operators. It has no effect on health or on load balancing. The zero value describes a
+// working endpoint with an active health check.
 type Contact struct {
 	NeverReached bool // It has not accepted a connection or passed a probe yet.
 	Unchecked    bool // It has no active check, so nothing notices a change while it gets no clients.
@@ -18,34 +18,34 @@ type Contact struct {
 	// set only after three failures in a row.
 	ConnectError string
 	FailingSince time.Time // The time of the first of these attempts.
-	ProbeError   string    // The error of the latest probe of [Pool.Revisit] since FailingSince.
+	ProbeError   string    // The latest error since FailingSince from [Pool.Revisit], which probes endpoints that have a ConnectError.
 }
 
-// connectFailures is a series of failed attempts to connect. Its times are on the clock of [Pool.now].
+// connectFailures is a series of failed attempts to connect. Its times are on the clock of [Pool.now]. A success ends the series without
+// taking a lock, just by changing the endpoint's workedAt.
 type connectFailures struct {
-	count        int
-	firstAt      time.Duration
-	cause        string // why the latest attempt failed
-	latestWorked int64  // The endpoint's workedAt when the series began. The series is over once they differ, so a success needs no lock.
+	count             int
+	firstAt           time.Duration
+	cause             string // why the latest attempt failed
+	workedAtWhenBegun int64
 
 	probeError string        // as in [Contact]
 	probeAt    time.Duration // when Revisit may probe the endpoint again
 }
 
-// noteConnectFailure records that no connection could be established.
 func (e *endpointState) noteConnectFailure(err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := e.pool.now()
 	if e.currentFailures().count == 0 {
-		e.connectFailures = connectFailures{firstAt: now, latestWorked: e.workedAt.Load()}
+		e.connectFailures = connectFailures{firstAt: now, workedAtWhenBegun: e.workedAt.Load()}
 	}
 	e.connectFailures.count++
 	e.connectFailures.cause = describeOutcome(ConnectFailed, err)
 	e.pool.wakeRevisit()
 }
 
-// noteReached records a successful probe of [Pool.Reach] or [Pool.Revisit]. It changes only the Contact, and not the endpoint's health.
+// noteReached records a successful probe that must not affect the endpoint's health: one of [Pool.Reach] at startup, or of [Pool.Revisit].
 func (e *endpointState) noteReached() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -55,7 +55,7 @@ func (e *endpointState) noteReached() {
 
 // currentFailures returns the attempts that have failed since the endpoint last worked. e.mu is held.
 func (e *endpointState) currentFailures() connectFailures {
-	if e.connectFailures.latestWorked != e.workedAt.Load() {
+	if e.connectFailures.workedAtWhenBegun != e.workedAt.Load() {
 		return connectFailures{}
 	}
 	return e.connectFailures
@@ -63,9 +63,9 @@ func (e *endpointState) currentFailures() connectFailures {
 
 // contact describes the endpoint for the status. e.mu is held.
 func (e *endpointState) contact(now time.Duration) Contact {
-	reached := e.reached || e.hasWorked() || e.otherPort.acceptedAt.Load() != 0
-	c := Contact{NeverReached: !reached, Unchecked: !e.pool.checked.Load()}
-	if passed := e.check.began != 0 && e.check.rises > 0; passed {
+	reached := e.reached || e.hasWorked() || e.otherPort.acceptedAt.Load() != 0 // Any port counts, such as the WebSocket port.
+	c := Contact{NeverReached: !reached, Unchecked: !e.pool.checkRunning.Load()}
+	if passed := e.check.began != 0 && e.check.passedInARow > 0; passed {
 		c.PassedAgo = now - e.check.began
 	}
 	failures := e.currentFailures()

@@ -2,6 +2,9 @@
 // connection. Package edge creates a [Pool] for each upstream, and the code that proxies MQTT, HTTP and gRPC picks from that pool. Start
 // reading at pool.go and lease.go. docs/reference/balancing.md describes the behaviour that operators see.
 //
+// An edge is one mqedge instance. A login is an MQTT CONNECT with its CONNACK. An endpoint is ejected when failed connections or probes
+// take it out of use. It is unhealthy if it is ejected or does not pass its active health check.
+//
 // [Pool.Update] gives a pool its whole set of endpoints. [Pool.Pick] returns a [Lease], which is the right to open one connection to one
 // endpoint. The caller reports what became of that connection with [Lease.Established], [Lease.Answered] and [Lease.Done], and the pool
 // learns the endpoint's health from those reports. A [Search] repeats the pick for a client whose first endpoint has failed.
@@ -11,19 +14,19 @@
 //
 //   - [Pool.Check] probes all endpoints at an interval. It is the active health check.
 //   - [Pool.Verify] probes the endpoints at which clients' connections have failed.
-//   - [Pool.Revisit] probes an endpoint that cannot be reached but is not ejected, only to keep the [Contact] in its status current.
+//   - [Pool.Revisit] probes unreachable endpoints that are not ejected, only to update the status that operators see.
 //   - [Pool.Reach] probes until it has found a first endpoint that works, so that an edge becomes ready without a client.
 //
 // # How Pick chooses
 //
-// Pick goes through these steps, and stops at the first step that yields an endpoint. Later sections explain slow start, backoff, silence
-// and ejection.
+// Pick goes through these steps, and stops at the first step that yields an endpoint. Later sections explain slow start, backoff and
+// silence.
 //
-//  1. It applies the pool's policy to the available primary endpoints.
+//  1. It applies the pool's [Policy] to the available primary endpoints.
 //  2. It applies the policy to the available backup endpoints.
 //  3. It repeats steps 1 and 2, ignoring slow start.
 //  4. It repeats steps 1 to 3, ignoring backoff and silence.
-//  5. It tries the impaired endpoints, and then the terminating ones; see [Endpoint].
+//  5. It tries the endpoints that discovery doubts (impaired), and then those that are shutting down (terminating).
 //  6. It tries the unhealthy endpoints, if there are no healthy endpoints. A wrong diagnosis must not become an outage.
 //
 // An endpoint is never picked, not even in step 6, if an operator has drained it, if it has reached its MaxConnections, or if the caller
@@ -33,13 +36,13 @@
 // [Pool.Exclude] keeps endpoints out of all six steps, for example a node that is outside its EMQX cluster. The [Firmness] of the
 // exclusion says whether it still holds when no other endpoint is left.
 //
-// With [Pool.WantLogin], the caller can find out whether certain endpoints accept logins. They get every eighth client, before step 1.
+// Before step 1, every eighth client goes to the endpoints given to [Pool.WantLogin], to find out whether they accept logins.
 //
 // # Hash
 //
 // [Hash] is weighted rendezvous hashing of [PickInfo].Key over the available endpoints. Every edge makes the same choice, without a table
 // or coordination. An endpoint with more than BalanceFactor times its fair share of the connections is skipped, unless all endpoints are
-// that loaded. With [Options].Strict, and with [First], neither load, slow start, backoff nor silence makes Pick skip an endpoint.
+// that loaded. With [Options].Strict, neither load, slow start, backoff nor silence makes Pick skip an endpoint.
 //
 // # Passive health
 //
@@ -58,16 +61,15 @@
 //
 // Verify also probes each ejected endpoint once per FailTimeout, and the first successful probe restores the endpoint. A probe may pass
 // although the endpoint still refuses real clients. So if the endpoint was ejected for refusing clients, a single further refusal ejects it
-// again. With [Options].Trials, only the caller's own test restores an endpoint that was ejected for refusing clients.
+// again. With [Options].Trials, a probe is not enough to restore such an endpoint: the caller's own test decides.
 //
 // # Backoff
 //
 // After one failure, an endpoint is in backoff for a second, or until a connection to it succeeds. A client that has already failed
 // elsewhere is sent to an endpoint in backoff only if there is no alternative.
 //
-// Backoff helps when several endpoints have just died and none is ejected yet. The dead endpoints have the fewest connections, so clients
-// would use up all their tries on them. A client's first attempt ignores the backoff, so a dead endpoint still reaches MaxFails soon.
-// Without passive health, there is no backoff.
+// Without backoff, clients would use up their tries on endpoints that have just died, since those have the fewest connections. A client's
+// first attempt ignores the backoff, so a dead endpoint still reaches MaxFails soon. Without passive health, there is no backoff.
 //
 // # Refused logins
 //
@@ -87,19 +89,18 @@
 // minutes, or is drained. These two policies then use it only after the other primary endpoints, but still before the backups.
 //
 // Probation must not pile the whole fleet onto a few nodes. So it applies only to primary endpoints, only while the endpoints on probation
-// are a minority of the primary endpoints in service, and only while the stable endpoints belong to at least two nodes. For example, it
-// applies to one of three nodes, but neither to two of four nodes nor to one of two nodes.
+// are a minority of the primary endpoints in service, and only while the stable endpoints belong to at least two nodes.
 //
 // The stable nodes may refuse clients without failing any probe, for example at EMQX's max_connections. So an endpoint on probation still
 // gets two kinds of client:
 //
 //   - It gets the turns that other endpoints lose for refused or overdue logins.
-//   - It occasionally gets a client that cannot be retried ([PickInfo].NoRetry), up to a third of an endpoint's equal share.
+//   - It gets a few of the clients that have only one attempt ([PickInfo].NoRetry), because no retry would bring them there.
 //
 // # Silence
 //
 // The address of a deleted pod answers nothing, not even with a reset, so each client would wait for the whole connect timeout. A [Search]
-// leaves such an endpoint after 250 to 700 ms if another endpoint is likely to accept the client; [Watch] has the conditions.
+// gives up on such an endpoint after 250 to 700 ms if another endpoint is likely to accept the client; [Watch] has the conditions.
 //
 // The endpoint is then silent: no policy picks it while there is an alternative, although it has the fewest connections. The silence ends
 // with a successful connection, with a successful probe of Verify, or after a few seconds. Silence does not count as a failure, so only

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Takes reports whether the pool has a good endpoint for a new client: one that is healthy, and not drained, terminating, excluded,
-// impaired or full.
+// Takes reports whether the pool can take a new client without using a last resort. That needs an endpoint that is healthy, and not
+// drained, terminating, full, withheld by [Pool.Exclude] or doubted by discovery ([Endpoint].Impaired).
 func (p *Pool) Takes() bool { return p.current.Load().takesClients() }
 
 func (s *snapshot) takesClients() bool {
@@ -22,8 +22,8 @@ func (s *snapshot) takesClients() bool {
 // their clients, as the setting on_down asks. So Down omits an endpoint that may have recovered, which is the case if either holds:
 //
 //   - Its latest probe succeeded.
-//   - Its latest probe began before any of the working endpoints came up. All endpoints may have recovered together, and this one may just
-//     not have been probed since.
+//   - Its latest probe began before the first of the working endpoints came up. All endpoints may have recovered together, and this one
+//     may not have been probed since.
 //
 // If no endpoint works, Down lists the failing ones although their clients have nowhere to go. [Pool.Takes] detects that case.
 func (p *Pool) Down() []string {
@@ -46,13 +46,12 @@ func (p *Pool) Down() []string {
 	return down
 }
 
-// takesClients is [Pool.Takes] for one endpoint.
 func (m *member) takesClients() bool { return m.hasShare() && !m.state.full(m.state.active.Load()) }
 
 // hasShare reports whether the endpoint is meant to get its share of new clients, even if it is full at the moment.
-func (m *member) hasShare() bool { return m.serves() && m.exclusionReason == "" && m.Impaired == "" }
+func (m *member) hasShare() bool { return m.inService() && m.exclusionReason == "" && m.Impaired == "" }
 
-func (m *member) serves() bool { return !m.draining && !m.Terminating && !m.state.unhealthy() }
+func (m *member) inService() bool { return !m.draining && !m.Terminating && !m.state.unhealthy() }
 
 // outOnPurpose reports whether the endpoint is drained by a command, its pod is terminating, or it has told its active check that it wants
 // no new connections. status is the result of that check.
@@ -81,6 +80,6 @@ func (s *snapshot) earliestUpAt() time.Duration {
 func (e *endpointState) failedProbeSince(since time.Duration) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	latestProbeFailed := e.check.status == failing && e.check.rises == 0
+	latestProbeFailed := e.check.status == failing && e.check.passedInARow == 0
 	return latestProbeFailed && e.check.began >= since
 }

@@ -18,11 +18,11 @@ type Endpoint struct {
 	// EMQXName is EMQX's own node name, as far as the source knows it: NAME@HOST, only NAME, or "". The pool only copies it to the status.
 	EMQXName string `json:",omitempty"`
 
-	// Terminating means that the endpoint still works but is about to end. It is picked only if no other endpoint can be, not even a backup.
+	// Terminating means that the endpoint still works but is about to end. It is a last resort, after backups and impaired endpoints.
 	Terminating bool `json:",omitempty"`
 
-	// Impaired is why the source doubts that the endpoint works, or "". An impaired endpoint keeps its connections, but no client is moved
-	// to it. It gets new clients only if no primary or backup endpoint is available.
+	// Impaired is a reason to doubt that the endpoint works, such as a paused container, or "". An impaired endpoint keeps its connections,
+	// but no client is moved to it. It gets new clients only if no primary or backup endpoint is available.
 	Impaired string `json:",omitempty"`
 }
 
@@ -51,13 +51,13 @@ type Options struct {
 	MaxFails    int           // failures within FailTimeout that eject an endpoint; 0 or less turns passive health off
 	FailTimeout time.Duration // the window of MaxFails, and the probe interval while ejected; 0 or less means 10 s, as in nginx
 
-	// MaxEjected is the percentage of the endpoints that may be out of use after an ejection. Overloaded endpoints also refuse connections
-	// and fail probes, and ejecting them would make the overload worse. The limit does not protect an endpoint that cannot be reached, or
-	// that fails its probes while another endpoint responds. 0 or less means 50.
+	// MaxEjected prevents an ejection that would leave more than this percentage of the endpoints out of use. Overloaded endpoints also
+	// refuse connections, and ejecting them would make the overload worse. An endpoint is still ejected if it cannot be reached, or if it
+	// fails its probes while another endpoint responds. 0 or less means 50.
 	MaxEjected int
 
 	// BalanceFactor is how many times its fair share of the connections an endpoint may have before Hash skips it. Small shares vary more
-	// by chance, so there is also a minimum margin, which is 64 connections at 1.25. Values up to 1 mean 1.25.
+	// by chance, so an endpoint may always exceed its share by 16/(BalanceFactor-1) connections. Values up to 1 mean 1.25.
 	BalanceFactor float64
 
 	// Strict makes Hash keep a key on its endpoint while that endpoint works and has capacity, so that all edges agree. It turns off the
@@ -70,8 +70,8 @@ type Options struct {
 	// only lets the caller test it with [Pool.TakeTrial].
 	Trials bool
 
-	// OnChange is called when health takes an endpoint out of use or restores it. It is called without locks, on the goroutine that reported
-	// a connection or changed the pool. So it must not block, and calls may overlap.
+	// OnChange is called when an endpoint is taken out of use because of its health, or is restored; a drain alone does not call it. It is
+	// called without locks, on the goroutine that reported a connection or changed the pool. So it must not block, and calls may overlap.
 	OnChange func(Change)
 }
 
@@ -82,7 +82,7 @@ type Change struct {
 	Name     string // as in [Endpoint]
 	Node     string // as in [Endpoint]
 	Up       bool   // The endpoint is in use again.
-	Leaving  bool   // It works, but has told its check that it wants no new connections.
+	Leaving  bool   // It works, but its response to the active health check asks for no new connections.
 	Drained  bool   // It is drained by a command, or its pod is terminating.
 	Reason   string
 }

@@ -5,50 +5,52 @@ import (
 	"sync/atomic"
 )
 
+const notEjected = 0 // for endpointState.retryAt
+
 // endpointState is the mutable state of an endpoint. It survives updates of the pool, and lives until its last lease is done. Pick reads
 // only its atomics.
 //
-// An endpoint can be down in two ways. Failed connections or probes eject it, and [Pool.Verify] then probes it until it works. Or it fails
-// the periodic health check of [Pool.Check].
+// An endpoint can be down in two ways. Failed connections, refused clients or failed probes eject it, and [Pool.Verify] then probes it
+// until it works. Or it fails the periodic health check of [Pool.Check].
 //
 // Fields that end in At or Until, and backoff, are times on the clock of [Pool.now]. 0 means that there is no such time.
 type endpointState struct {
-	active          atomic.Int64  // connections, reserved ones included
-	limit           atomic.Int64  // the maximum of active; 0 means no limit
-	retryAt         atomic.Int64  // when Verify next probes the ejected endpoint; 0 means that it is not ejected
-	slowUntil       atomic.Int64  // the end of the slow start
+	active          atomic.Int64 // connections, reserved ones included
+	limit           atomic.Int64 // the maximum of active; 0 means no limit
+	retryAt         atomic.Int64 // when Verify next probes the ejected endpoint, or notEjected
+	slowStartUntil  atomic.Int64
 	slowStartBucket atomic.Int64  // the token bucket of the slow start; see [SlowStart.next]
 	backoff         atomic.Int64  // until when retries avoid the endpoint after a failure; the lowest bit is refusedFlag
 	checkStatus     atomic.Uint32 // copy of check.status for picks
 
 	silentUntil atomic.Int64 // until when picks avoid the endpoint, because it has not answered a SYN
 
-	lateInterval atomic.Int64 // the real time between two probes of Check while it cannot keep its interval; else 0
+	actualCheckInterval atomic.Int64 // set only while the probes of Check fall behind schedule
 
-	translation atomic.Int64 // when a CONNACK last showed whether clients can be translated to MQTT 5; negated for [Untranslated]
+	signedTranslationAt atomic.Int64 // a cached [Translation] with its time; see [Lease.SetTranslation]
 
-	connects       atomic.Uint64
-	failures       atomic.Uint64
-	retries        atomic.Uint64
-	ejections      atomic.Uint32 // numbers the ejections, so that an old lease or probe cannot end a newer ejection
-	present        atomic.Bool   // in the current set of endpoints
-	probeRequested atomic.Bool   // Verify is to probe the endpoint
-	verifying      atomic.Bool   // a probe of Verify is running
-	trialDue       atomic.Bool   // the caller may test the ejected endpoint; see [Pool.TakeTrial]
-	connectTime    atomic.Int64  // duration of the latest connect
-	medianResponse atomic.Int64  // the median of responseTimes; 0 while there are too few
-	answeredAt     atomic.Int64  // the latest response to a client
-	loggedInAt     atomic.Int64  // the latest accepted MQTT login, of a client or a check
-	admittedAt     atomic.Int64  // when the latest accepted login of a client began
-	restoredAt     atomic.Int64  // when a probe last ended an ejection for refusing clients
-	passedAt       atomic.Int64  // the latest successful probe of Verify
+	connects           atomic.Uint64
+	failures           atomic.Uint64
+	retries            atomic.Uint64
+	ejections          atomic.Uint32 // numbers the ejections, so that an old lease or probe cannot end a newer ejection
+	present            atomic.Bool   // in the current set of endpoints
+	probeRequested     atomic.Bool   // Verify is to probe the endpoint
+	verifying          atomic.Bool   // a probe of Verify is running
+	trialDue           atomic.Bool   // the ejected endpoint may be tested with a real request; see [Pool.TakeTrial]
+	connectTime        atomic.Int64  // duration of the latest connect
+	medianResponse     atomic.Int64  // the median of responseTimes; 0 while there are too few
+	answeredAt         atomic.Int64  // the latest response to a client
+	loginAcceptedAt    atomic.Int64  // the latest accepted MQTT login, of a client or a check
+	clientLoginBeganAt atomic.Int64  // the latest accepted login of a client
+	restoredAt         atomic.Int64  // when a probe last ended an ejection for refusing clients
+	passedAt           atomic.Int64  // the latest successful probe of Verify
 
 	outages        outages
 	refusals       refusals
 	loginOverdueAt atomic.Int64 // the latest [Lease.LoginOverdue]; a timely response or an outage clears it
 
-	ownPort, otherPort portState    // see [Lease.UseOtherPort]
-	reachAt            atomic.Int64 // when [Pool.Reach] may next probe the endpoint
+	ownPort, otherPort portState    // the port in addr, and a second port of that host, such as its WebSocket port
+	reachAt            atomic.Int64 // the earliest next probe of [Pool.Reach], which looks for a working endpoint at startup
 
 	id    EndpointID
 	addr  string
@@ -60,23 +62,22 @@ type endpointState struct {
 	failedAt atomic.Int64 // the latest failed connection or probe
 	upAt     atomic.Int64 // when it joined the pool or last came up again
 
-	// Inherited from the previous process in an upgrade; see [endpointState.neverWorked].
-	workedBefore, failedBefore atomic.Bool
+	workedBeforeUpgrade, failedBeforeUpgrade atomic.Bool
 
 	mu sync.Mutex // guards the fields below, checkStatus, and every change of retryAt except to an earlier time
 	passiveHealth
 	check  CheckState
 	downAt int64 // when it went down; 0 while it is up
 
-	// These are only for [Contact].
+	// These only show operators whether the endpoint is reachable; see [Contact].
 	connectFailures connectFailures
-	reached         bool // a probe of Reach or Revisit has succeeded
+	reached         bool // see [endpointState.noteReached]
 }
 
 // unrestricted reports whether the endpoint is healthy, not in slow start, and not avoided after a failure or an unanswered SYN. It is the
 // fast path of most picks.
 func (e *endpointState) unrestricted() bool {
-	return e.retryAt.Load()|e.slowUntil.Load()|e.backoff.Load()|e.silentUntil.Load()|int64(e.checkStatus.Load()) == 0
+	return e.retryAt.Load()|e.slowStartUntil.Load()|e.backoff.Load()|e.silentUntil.Load()|int64(e.checkStatus.Load()) == 0
 }
 
 // noteUpOrDown records the time if the endpoint has just gone down or come up again. e.mu is held.
@@ -101,8 +102,7 @@ func (e *endpointState) noteJoined() {
 	e.endOutage()
 }
 
-// ejected reports whether passive health keeps the endpoint out of use.
-func (e *endpointState) ejected() bool { return e.retryAt.Load() != 0 }
+func (e *endpointState) ejected() bool { return e.retryAt.Load() != notEjected }
 
 // checkResult returns the status of the active check. It needs no lock.
 func (e *endpointState) checkResult() checkStatus { return checkStatus(e.checkStatus.Load()) }
@@ -112,12 +112,24 @@ func (e *endpointState) up() bool {
 	return !e.ejected() && e.checkResult() != failing
 }
 
-// change returns the argument for [Options].OnChange.
-func (e *endpointState) change(up bool, reason string) Change {
+// notifyOutOfUse calls [Options].OnChange for an endpoint that has become unhealthy. No lock may be held.
+func (e *endpointState) notifyOutOfUse(reason string) {
+	c := e.newChange(reason)
+	c.Leaving = e.up() && e.checkResult() == leaving
+	e.pool.notify([]Change{c})
+}
+
+func (e *endpointState) restoredChange(reason string) Change {
+	c := e.newChange(reason)
+	c.Up = true
+	return c
+}
+
+func (e *endpointState) newChange(reason string) Change {
 	l, m := e.labelOrNone(), e.pool.current.Load().member(e.id)
 	return Change{
-		Upstream: e.pool.name, Address: e.addr, Name: l.name, Node: l.node, Up: up, Reason: reason,
-		Leaving: !up && e.up() && e.checkResult() == leaving, Drained: m != nil && (m.draining || m.Terminating),
+		Upstream: e.pool.name, Address: e.addr, Name: l.name, Node: l.node, Reason: reason,
+		Drained: m != nil && (m.draining || m.Terminating),
 	}
 }
 
@@ -127,10 +139,14 @@ func (e *endpointState) unhealthy() bool {
 }
 
 // hasWorked reports whether the endpoint has accepted a connection or passed a probe, in this process or an earlier one.
-func (e *endpointState) hasWorked() bool { return e.workedAt.Load() != 0 || e.workedBefore.Load() }
+func (e *endpointState) hasWorked() bool {
+	return e.workedAt.Load() != 0 || e.workedBeforeUpgrade.Load()
+}
 
 // hasFailed reports whether a connection or a probe has failed in this process, or the previous process has seen only failures.
-func (e *endpointState) hasFailed() bool { return e.failedAt.Load() != 0 || e.failedBefore.Load() }
+func (e *endpointState) hasFailed() bool {
+	return e.failedAt.Load() != 0 || e.failedBeforeUpgrade.Load()
+}
 
 // neverWorked reports whether the endpoint has been tried and has only ever failed, like the port of an instance that does not run yet.
 func (e *endpointState) neverWorked() bool { return !e.hasWorked() && e.hasFailed() }

@@ -11,23 +11,23 @@ type Exclusion struct {
 	// Reason returns the text that Status shows, or "" if the endpoint is not excluded. It also applies to endpoints that appear later, before
 	// they get their first connection. It is called with a lock of the pool held.
 	Reason func(Endpoint) string
-	Holds  Firmness // When the exclusion is ignored for lack of other endpoints.
+	Holds  Firmness // How long the exclusion holds as other endpoints drop out.
 }
 
-// Firmness says when an excluded endpoint is used as a last resort. It is never used just because the other endpoints are full, or have
-// refused one client.
+// Firmness says how long an exclusion holds before its endpoints are used as a last resort. Full endpoints, or endpoints that have refused
+// one client, do not lift an exclusion. A higher value is firmer.
 type Firmness uint8
 
 const (
-	WhileOthersServe Firmness = iota // It is used once all other endpoints are down, drained or terminating.
-	WhileOthersAreUp                 // It is used once all other endpoints are down.
-	Always                           // It is never used.
+	WhileOthersServe Firmness = iota // The exclusion holds while another endpoint is healthy, and neither drained nor terminating.
+	WhileOthersAreUp                 // The exclusion holds while another endpoint is up, even a drained one.
+	Always                           // The exclusion is never lifted.
 )
 
 // appliedExclusion is the firmest of the exclusions that apply to one endpoint.
 type appliedExclusion struct {
-	reason string
-	holds  Firmness
+	reason   string
+	firmness Firmness
 }
 
 // Exclude replaces the exclusion of one owner, which is any name that identifies the caller. An endpoint is excluded as long as any owner
@@ -40,7 +40,7 @@ func (p *Pool) Exclude(owner string, e Exclusion) {
 		p.exclusions[owner] = e
 	}
 	before := p.excluded
-	after := p.applyExclusions(p.current.Load().members)
+	after := p.firmestExclusions(p.current.Load().members)
 	var changes []Change
 	if !maps.Equal(before, after) {
 		p.excluded = after
@@ -50,14 +50,14 @@ func (p *Pool) Exclude(owner string, e Exclusion) {
 	p.notify(changes)
 }
 
-// applyExclusions returns the firmest exclusion of each excluded member, by address. In a tie, the owner whose name sorts first wins. p.mu
-// is held.
-func (p *Pool) applyExclusions(members []member) map[string]appliedExclusion {
+// firmestExclusions returns the firmest exclusion of each excluded member, by address. In a tie, the owner whose name sorts first wins.
+// p.mu is held.
+func (p *Pool) firmestExclusions(members []member) map[string]appliedExclusion {
 	all := make(map[string]appliedExclusion)
 	for _, owner := range slices.Sorted(maps.Keys(p.exclusions)) {
 		e := p.exclusions[owner]
 		for _, m := range members {
-			if other, found := all[m.Addr]; found && other.holds >= e.Holds {
+			if other, found := all[m.Addr]; found && other.firmness >= e.Holds {
 				continue
 			}
 			if reason := e.Reason(m.Endpoint); reason != "" {
@@ -68,8 +68,8 @@ func (p *Pool) applyExclusions(members []member) map[string]appliedExclusion {
 	return all
 }
 
-// effective returns the snapshot to pick from, which is normally s. If only excluded endpoints are left, it tries s.lastResort, which is
-// s without the least firm exclusions, and so on.
+// effective returns the snapshot to pick from, which is normally s. If only excluded endpoints are left, it lifts exclusions, the least
+// firm first. s.lastResort is s without its least firm exclusions, or nil if none can be lifted.
 func (s *snapshot) effective() *snapshot {
 	for s.lastResort != nil && !s.hasAlternative() {
 		s = s.lastResort
@@ -77,22 +77,21 @@ func (s *snapshot) effective() *snapshot {
 	return s
 }
 
-// hasAlternative reports whether there is an endpoint to use instead of those with the least firm exclusions. It must be up and not
-// excluded. For [WhileOthersServe], it must not be drained or terminating either.
+// hasAlternative reports whether the least firm exclusions still hold, because another endpoint meets the condition of their [Firmness].
 func (s *snapshot) hasAlternative() bool {
 	for i := range s.members {
 		m := &s.members[i]
 		if m.exclusionReason != "" || !m.state.up() {
 			continue
 		}
-		if s.weakest == WhileOthersAreUp || m.serves() {
+		if s.lowestFirmness == WhileOthersAreUp || m.inService() {
 			return true
 		}
 	}
 	return false
 }
 
-// withholds reports whether a member is excluded, and is not being used as a last resort.
-func (s *snapshot) withholds(m member) bool {
+// exclusionInForce reports whether a member is excluded, and is not being used as a last resort.
+func (s *snapshot) exclusionInForce(m member) bool {
 	return m.exclusionReason != "" && s.effective().member(m.state.id).exclusionReason != ""
 }

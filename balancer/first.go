@@ -7,6 +7,8 @@ type ranking interface {
 	first(q *query, bounded bool) *endpointState
 }
 
+const ignoringLoad = false // for the argument bounded
+
 // inOrder is the picker of [First].
 type inOrder []candidate
 

@@ -88,7 +88,7 @@ func (r *rendezvous) pick(q query) *endpointState {
 	for {
 		e := r.first(&q, bounded)
 		if e == nil {
-			e = r.first(&q, false)
+			e = r.first(&q, ignoringLoad)
 		}
 		if e == nil {
 			return nil
@@ -136,17 +136,15 @@ func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 	return best
 }
 
-// deviations keeps mere chance from making an endpoint count as overloaded. An endpoint may always exceed its fair share of n connections
-// by this many standard deviations (√n each). Chance exceeds 4 deviations only once in 30,000 times.
-//
-// BalanceFactor allows a margin of (factor-1)·n, which is less than 4√n for a small n. The two are equal at a margin of 4²/(factor-1), so
-// that is the minimum margin. With a factor of 1.25, it is 64 connections.
+// deviations keeps mere chance from making an endpoint count as overloaded. The margin above a fair share of n connections is at least this
+// many standard deviations (√n each). Chance exceeds 4 deviations only once in 30,000 times.
 const deviations = 4
 
 // overloaded reports whether that many connections are more than BalanceFactor allows a candidate of this weight. *share caches the result
 // of fairShare, and is 0 until that is needed.
 func (r *rendezvous) overloaded(q *query, share *float64, weight float64, connections int64) bool {
 	excess := q.snapshot.BalanceFactor - 1
+	// The usual margin, excess·n, is below 4√n for a small n. This minimum is where the two meet: 64 connections with a factor of 1.25.
 	margin := deviations * deviations / excess
 	if float64(connections) <= margin {
 		return false

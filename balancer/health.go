@@ -9,28 +9,34 @@ import (
 // passiveHealth is the health of an endpoint as seen by clients' connections and by the probes of [Pool.Verify]. Too many failures eject
 // the endpoint, which then gets no new clients until it is restored. endpointState.mu guards it.
 type passiveHealth struct {
-	recentFailures []failure // while the endpoint is ejected, the failures that ejected it
-	lastOutcome    Outcome   // the kind of the latest failure
-	cause          string    // why the latest connection failed, in words
-	unanswered     bool      // the latest failure was an ErrUnanswered
-	failedProbes   int       // probes of Verify that failed in a row
-	probeError     string    // why the latest probe failed, if the endpoint is ejected
-	responseTimes  responseTimes
-	overdue        overdueLogins
-	busy           busyPeriod
+	recentFailures    []failure // while the endpoint is ejected, the failures that ejected it
+	lastOutcome       Outcome   // the kind of the latest failure
+	cause             string    // why the latest connection failed, in words
+	lastWasUnanswered bool      // the latest failure was a close without a response
+	failedProbes      int       // probes of Verify that failed in a row
+	probeError        string    // why the latest probe failed, if the endpoint is ejected
+	responseTimes     responseTimes
+	overdue           overdueLogins
+	busy              busyPeriod
 }
 
 // failure is a failed connection that counts towards an endpoint's MaxFails.
 type failure struct {
-	at       time.Duration // see [Pool.now]
-	client   Key           // the client that was refused; 0 if no client can be the cause
-	decisive bool          // this failure alone ejects the endpoint
+	at            time.Duration // see [Pool.now]
+	refusedClient Key           // the client that the endpoint did not serve, or noClient
+	decisive      bool          // this failure alone ejects the endpoint
 }
+
+// noClient marks a failure that no client can have caused.
+const noClient Key = 0
+
+// isRefusal reports whether the endpoint turned away a particular client, which may itself be the cause.
+func (f failure) isRefusal() bool { return f.refusedClient != noClient }
 
 // threshold is how many failures eject an endpoint. A refusal may be the client's fault, for example if the client reconnects faster than
 // EMQX cleans up. So refusals must come from at least two clients, even if MaxFails is 1.
 func (p *passiveHealth) threshold(maxFails int) int {
-	latestIsRefusal := len(p.recentFailures) > 0 && p.recentFailures[len(p.recentFailures)-1].client != 0
+	latestIsRefusal := len(p.recentFailures) > 0 && p.recentFailures[len(p.recentFailures)-1].isRefusal()
 	if latestIsRefusal {
 		return max(maxFails, 2)
 	}
@@ -51,7 +57,7 @@ func (p *passiveHealth) ejectedForRefusals() bool {
 func (p *passiveHealth) add(f failure, s *snapshot) {
 	kept := p.recentFailures[:0]
 	for _, earlier := range failuresWithin(p.recentFailures, f.at, s.FailTimeout) {
-		sameClient := f.client != 0 && earlier.client == f.client
+		sameClient := f.isRefusal() && earlier.refusedClient == f.refusedClient
 		if !sameClient {
 			kept = append(kept, earlier)
 		}
@@ -63,20 +69,20 @@ func (p *passiveHealth) add(f failure, s *snapshot) {
 
 // forgetRefusals is called when the endpoint serves a client: then the clients that it refused were probably at fault.
 func (p *passiveHealth) forgetRefusals() {
-	p.recentFailures = slices.DeleteFunc(p.recentFailures, func(f failure) bool { return f.client != 0 })
+	p.recentFailures = slices.DeleteFunc(p.recentFailures, failure.isRefusal)
 }
 
 // fail counts a failure and ejects the endpoint if it reached the threshold.
 func (e *endpointState) fail(f failure, o Outcome, err error) {
 	e.failures.Add(1)
 	e.failedAt.Store(timestamp(e.pool.now()))
-	e.pool.signalFailure()
+	e.pool.signalMayBeFailing()
 	e.beginBackoff(o)
 	if o == ConnectFailed {
 		e.noteConnectFailure(err)
 	}
 	if reason, ejected := e.countAndEject(f, o, err); ejected {
-		e.pool.notify([]Change{e.change(false, reason)})
+		e.notifyOutOfUse(reason)
 	}
 }
 
@@ -93,7 +99,7 @@ func (e *endpointState) countAndEject(f failure, o Outcome, err error) (reason s
 	}
 	e.lastOutcome = o
 	e.cause = describeOutcome(o, err)
-	e.unanswered = errors.Is(err, ErrUnanswered)
+	e.lastWasUnanswered = errors.Is(err, ErrUnanswered)
 	if e.ejected() {
 		return "", false
 	}
@@ -115,11 +121,11 @@ func (e *endpointState) countAndEject(f failure, o Outcome, err error) (reason s
 func (e *endpointState) eject(now, failTimeout time.Duration) {
 	e.probeError = ""
 	e.trialDue.Store(false)
-	e.check.rises = 0 // Only checks that pass after the ejection may shorten it.
-	e.slowUntil.Store(0)
+	e.check.passedInARow = 0 // Only checks that pass after the ejection may shorten it.
+	e.slowStartUntil.Store(0)
 	e.backoff.Store(0)
 	e.ejections.Add(1)
-	e.retryAt.Store(int64(now + failTimeout))
+	e.retryAt.Store(int64(now + failTimeout)) // This marks the endpoint as ejected.
 	e.noteUpOrDown()
 	e.pool.wakeVerify()
 }
@@ -133,45 +139,45 @@ const (
 	servedClient
 )
 
-// restore ends an ejection as [endpointState.endEjection] allows, and reports the change if the endpoint is then in use.
-func (e *endpointState) restore(ejection uint32, p proof, reason string) {
+// restore ends an ejection if the proof is sufficient, and calls OnChange if the endpoint is then in use. Ejections are numbered, so that
+// an old connection or probe cannot end a newer ejection.
+func (e *endpointState) restore(ejectionNumber uint32, p proof, reason string) {
 	allWereOut := e.pool.current.Load().allUnhealthy()
-	if !e.endEjection(ejection, p) {
+	if !e.endEjectionIfProven(ejectionNumber, p) {
 		return
 	}
 	if allWereOut {
 		e.pool.probeEjectedNow() // the others may work again too
 	}
 	if !e.unhealthy() {
-		e.pool.notify([]Change{e.change(true, reason)})
+		e.pool.notify([]Change{e.restoredChange(reason)})
 	}
 }
 
-// endEjection ends the ejection with the given number, if it still lasts and the proof is sufficient, and reports whether it did. An
-// endpoint that was ejected for refusing clients has to do more than accept a connection. If it has only passed a probe, its next failure
+// endEjectionIfProven is the part of restore that needs the lock, and reports whether the ejection has ended. An accepted connection is
+// sufficient only if the endpoint was ejected as unreachable. If it had refused clients and has only passed a probe, its next failure
 // ejects it again.
-func (e *endpointState) endEjection(ejection uint32, p proof) bool {
+func (e *endpointState) endEjectionIfProven(ejectionNumber uint32, p proof) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	sameEjection := e.ejected() && e.ejections.Load() == ejection
+	sameEjection := e.ejected() && e.ejections.Load() == ejectionNumber
 	if !sameEjection {
 		return false
 	}
-	refusedClients := !e.wasUnreachable()
-	if refusedClients && p == acceptedConnection {
+	needsMoreThanConnect := !e.wasUnreachable()
+	if needsMoreThanConnect && p == acceptedConnection {
 		return false
 	}
-	// An endpoint that has refused logins gets fewer clients for a while; see [refusals]. That penalty ends if the node may have restarted.
-	// It probably has not if it was ejected for refusals and no probe has failed since.
-	onlyLoginsFailed := e.ejectedForRefusals() && e.probeError == ""
-	if !onlyLoginsFailed {
+	// A restarted node starts without the penalty for its refused logins; see [refusals].
+	mayHaveRestarted := !e.ejectedForRefusals() || e.probeError != ""
+	if mayHaveRestarted {
 		e.forgetFailedLogins()
 	}
 	e.startSlowly() // before retryAt is cleared, so that no pick bypasses the slow start
-	e.retryAt.Store(0)
+	e.retryAt.Store(notEjected)
 	e.noteUpOrDown()
 	e.failedProbes = 0
-	if refusedClients && p == passedProbe {
+	if needsMoreThanConnect && p == passedProbe {
 		e.keepAllButOneFailure()
 		e.restoredAt.Store(timestamp(e.pool.now()))
 	} else {
@@ -188,14 +194,14 @@ func (e *endpointState) keepAllButOneFailure() {
 	}
 }
 
-// reinstate restores an ejected endpoint without proof and reports whether it was ejected.
-func (e *endpointState) reinstate() bool {
+// endEjectionWithoutProof also ends a backoff. It reports whether the endpoint was ejected.
+func (e *endpointState) endEjectionWithoutProof() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.backoff.Store(0)
 	wasEjected := e.ejected()
 	if wasEjected {
-		e.retryAt.Store(0)
+		e.retryAt.Store(notEjected)
 		e.noteUpOrDown()
 		e.recentFailures = nil
 		e.failedProbes = 0
@@ -207,20 +213,20 @@ func (e *endpointState) reinstate() bool {
 func (e *endpointState) resetHealth() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.retryAt.Store(0)
+	e.retryAt.Store(notEjected)
 	e.checkStatus.Store(uint32(passing))
-	e.slowUntil.Store(0)
+	e.slowStartUntil.Store(0)
 	e.backoff.Store(0)
 	e.silentUntil.Store(0)
 	e.probeRequested.Store(false)
 	e.forgetFailedLogins()
 	e.medianResponse.Store(0)
-	e.loggedInAt.Store(0)
+	e.loginAcceptedAt.Store(0)
 	e.restoredAt.Store(0)
 	e.workedAt.Store(0)
 	e.failedAt.Store(0)
-	e.workedBefore.Store(false)
-	e.failedBefore.Store(false)
+	e.workedBeforeUpgrade.Store(false)
+	e.failedBeforeUpgrade.Store(false)
 	e.passiveHealth = passiveHealth{}
 	e.check = CheckState{}
 	e.downAt = 0
@@ -234,9 +240,9 @@ func (s *snapshot) countsFailuresOf(e *endpointState) bool {
 }
 
 // mayEjectFor reports whether the pool can do without one more endpoint, which has failed in this way. It cannot do without its only
-// endpoint. MaxEjected does not protect an endpoint that cannot be reached.
+// endpoint. MaxEjected does not apply to an endpoint that cannot be reached.
 func (s *snapshot) mayEjectFor(o Outcome) bool {
-	if s.single {
+	if s.singleEndpoint {
 		return false
 	}
 	return o == ConnectFailed || !s.atMaxEjected()

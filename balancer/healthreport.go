@@ -41,13 +41,13 @@ func (e *endpointState) recordProbe(err error) {
 		e.noteWorked(time.Duration(now))
 	} else {
 		e.failedAt.Store(now)
-		e.pool.signalFailure()
+		e.pool.signalMayBeFailing()
 	}
 }
 
 // Corroborate handles an endpoint that other edges report as down. The caller probes the endpoint, and passes the result as err. Because
-// other edges agree, a single failed probe takes the endpoint out of use, and Corroborate then returns true. The failure counts as a failed
-// check while [Pool.Check] runs, and otherwise as an ejection. The endpoint is restored as after any other failure.
+// other edges agree, a single failed probe takes the endpoint out of use, and Corroborate then returns true. With an active health check
+// ([Pool.Check]), the endpoint is marked as failing that check. Otherwise it is ejected, as after failed connections.
 //
 // The endpoint stays in use if it is the only one, if more than MaxEjected percent would be out of use, or if both passive health and Check
 // are off.
@@ -65,16 +65,16 @@ func (p *Pool) Corroborate(addr string, err error) bool {
 }
 
 func (e *endpointState) corroborate(err error) bool {
-	if e.isBusy(err) {
+	if e.closedBecauseBusy(err) {
 		return false
 	}
 	e.recordProbe(err)
-	if isAlive(err) {
-		return false // if it is draining, the check finds that out
+	if isAlive(err) { // This includes a [Draining] response, which is left to the active health check.
+		return false
 	}
 	reason, out := e.confirmDown(Describe(err) + ", and on other edges, too")
 	if out {
-		e.pool.notify([]Change{e.change(false, reason)})
+		e.notifyOutOfUse(reason)
 	}
 	return out
 }
@@ -90,12 +90,12 @@ func (e *endpointState) confirmDown(cause string) (reason string, out bool) {
 	if !inUse {
 		return "", false
 	}
-	indispensable := s.single || s.atMaxEjected()
+	indispensable := s.singleEndpoint || s.atMaxEjected()
 	if indispensable {
 		return "", false
 	}
-	if e.pool.checked.Load() {
-		e.check = CheckState{status: failing, falls: e.check.falls + 1, reason: "check failed: " + cause}
+	if e.pool.checkRunning.Load() {
+		e.check = CheckState{status: failing, failedInARow: e.check.failedInARow + 1, reason: "check failed: " + cause}
 		e.checkStatus.Store(uint32(failing))
 		e.noteUpOrDown()
 		return e.check.reason, true

@@ -18,7 +18,7 @@ type HealthState struct {
 
 	DownFor time.Duration `json:"down_for,omitempty"` // 0 if it is not known
 
-	// An older version sets neither of these. Its unhealthy endpoints are assumed to have worked.
+	// Older versions of mqedge set neither of these. The endpoint is then assumed to have worked.
 	Worked      bool `json:"worked,omitempty"`       // it has worked at some time
 	NeverWorked bool `json:"never_worked,omitempty"` // it has been tried, and has only ever failed
 
@@ -53,7 +53,7 @@ func (e *endpointState) healthState(now time.Duration) HealthState {
 	h.Failing = e.check.status == failing
 	h.Leaving = e.check.status == leaving
 	h.Check = e.check.reason
-	if retryAt := time.Duration(e.retryAt.Load()); retryAt != 0 {
+	if retryAt := time.Duration(e.retryAt.Load()); retryAt != notEjected {
 		h.Ejected = true
 		h.Unreachable = e.wasUnreachable()
 		h.Cause = e.cause
@@ -98,22 +98,22 @@ func (e *endpointState) adopt(h HealthState, checked bool, s *snapshot) {
 		e.pool.worked.Store(true)
 	}
 	if h.NeverWorked {
-		e.failedBefore.Store(true)
+		e.failedBeforeUpgrade.Store(true)
 	} else {
-		e.workedBefore.Store(true)
+		e.workedBeforeUpgrade.Store(true)
 	}
 	e.adoptContact(h)
 	if checked {
 		e.adoptCheck(h)
 	}
-	poolEjects := s.MaxFails > 0 && !s.single
+	poolEjects := s.MaxFails > 0 && !s.singleEndpoint
 	if h.Ejected && poolEjects {
 		e.adoptEjection(h, s.FailTimeout)
 	}
 	e.noteUpOrDown()
 	e.adoptOutages(h)
 	if e.downAt != 0 {
-		e.downAt -= int64(max(h.DownFor, 0)) // This may be negative, because times count from the creation of this pool.
+		e.downAt -= int64(max(h.DownFor, 0)) // downAt may become negative, because times count from the creation of this pool.
 	}
 }
 
@@ -140,5 +140,5 @@ func (e *endpointState) adoptEjection(h HealthState, failTimeout time.Duration) 
 	e.ejections.Add(1)
 	retryIn := min(max(h.RetryIn, 0), failTimeout)
 	e.retryAt.Store(timestamp(e.pool.now() + retryIn))
-	e.pool.wakeVerify()
+	e.pool.wakeVerify() // Pool.Verify probes ejected endpoints.
 }

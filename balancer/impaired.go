@@ -25,8 +25,8 @@ func (s *snapshot) pickImpaired(q query) *endpointState {
 // avoidsImpaired reports whether a member is impaired and gets no new clients, because another endpoint can take them.
 func (s *snapshot) avoidsImpaired(m member) bool { return m.Impaired != "" && s.takesClients() }
 
-// startRecoveredSlowly begins a slow start for each endpoint that is no longer impaired. next has the members of the snapshot after s.
-func (s *snapshot) startRecoveredSlowly(next []member) {
+// slowStartFormerlyImpaired begins a slow start for each endpoint that is no longer impaired. next has the members of the snapshot after s.
+func (s *snapshot) slowStartFormerlyImpaired(next []member) {
 	wasImpaired := make(map[*endpointState]bool)
 	for _, m := range s.members {
 		wasImpaired[m.state] = m.Impaired != ""

@@ -7,18 +7,18 @@ import "time"
 //
 // A Lease may be copied, but Done must be called on one copy only. The zero Lease belongs to no endpoint, and its methods do nothing.
 type Lease struct {
-	endpoint  *endpointState
-	ejection  uint32 // if the endpoint was picked while ejected, the sequence number of that ejection; otherwise 0
-	done      bool
-	backedOff bool // the endpoint was in backoff after a recent failure when it was picked
-	otherPort bool // see UseOtherPort
+	endpoint       *endpointState
+	ejectionNumber uint32 // if the endpoint was picked while ejected, the sequence number of that ejection; otherwise 0
+	done           bool
+	backedOff      bool // the endpoint was in backoff after a recent failure when it was picked
+	otherPort      bool // see UseOtherPort
 }
 
 // newLease returns the lease of a connection that is reserved on the endpoint.
 func newLease(e *endpointState) Lease {
 	l := Lease{endpoint: e, backedOff: e.backoff.Load() != 0}
 	if e.ejected() {
-		l.ejection = e.ejections.Load()
+		l.ejectionNumber = e.ejections.Load()
 	}
 	return l
 }
@@ -34,7 +34,7 @@ const (
 	// Refused: the endpoint accepted the connection but did not serve it, by its own fault. Counts as a failure. See also
 	// [Lease.RefusedTo].
 	Refused
-	// Broken: the connection ended in a way that says nothing about new connections.
+	// Broken: the neutral outcome, which does not affect the endpoint's health. For example, the client left, or this host lacked a resource.
 	Broken
 	// Unserved: the endpoint accepted the connection but did not serve it, and the client may be the cause. [Pool.Verify] probes the
 	// endpoint to find out.
@@ -99,13 +99,13 @@ func (l *Lease) Established(took time.Duration) {
 	now := l.endpoint.pool.now()
 	l.endpoint.port(l.otherPort).accepted(now, took)
 	if l.otherPort {
-		l.endpoint.pool.worked.Store(true)
+		l.endpoint.pool.worked.Store(true) // For the endpoint's own port, noteWorked does this.
 		return
 	}
 	l.endpoint.connectTime.Store(int64(took))
 	l.endpoint.noteWorked(now)
 	l.endpoint.silentUntil.Store(0)
-	l.endpoint.endBackoff(false)
+	l.endpoint.endBackoff(acceptedConnection)
 	l.succeed(acceptedConnection)
 }
 
@@ -125,13 +125,13 @@ func (l *Lease) Answered(took time.Duration) {
 	}
 	e.answeredAt.Store(timestamp(e.pool.now()))
 	e.mu.Lock()
-	e.medianResponse.Store(int64(e.responseTimes.add(max(took, 1))))
+	e.medianResponse.Store(int64(e.responseTimes.add(max(took, 1)))) // A median of 0 would mean that it is unknown.
 	if took < timelyResponse {
 		e.overdue = overdueLogins{}
 	}
 	e.forgetRefusals()
 	e.mu.Unlock()
-	e.endBackoff(true)
+	e.endBackoff(servedClient)
 	l.succeed(servedClient)
 }
 
@@ -153,18 +153,18 @@ func (l *Lease) Suspect() {
 
 // Ejected reports whether the endpoint has been ejected since it was picked.
 func (l *Lease) Ejected() bool {
-	return l.endpoint != nil && l.ejection == 0 && l.endpoint.ejected()
+	return l.endpoint != nil && l.ejectionNumber == 0 && l.endpoint.ejected()
 }
 
 // LastResort reports whether the endpoint was picked although it was ejected, or is [Endpoint].Impaired. No client should be moved to it.
 func (l *Lease) LastResort() bool {
-	return l.endpoint != nil && (l.ejection != 0 || l.endpoint.impaired())
+	return l.endpoint != nil && (l.ejectionNumber != 0 || l.endpoint.impaired())
 }
 
-// succeed ends the ejection during which the endpoint was picked, if there was one.
+// succeed ends the ejection during which the endpoint was picked, if there was one and this kind of success is sufficient.
 func (l *Lease) succeed(p proof) {
-	if l.ejection != 0 {
-		l.endpoint.restore(l.ejection, p, "a connection succeeded")
+	if l.ejectionNumber != 0 {
+		l.endpoint.restore(l.ejectionNumber, p, "a connection succeeded")
 	}
 }
 
@@ -176,7 +176,7 @@ func (l *Lease) Done(o Outcome) {
 
 // DoneError is Done with an error, which Status shows as the reason.
 func (l *Lease) DoneError(o Outcome, err error) {
-	l.end(o, 0, err)
+	l.end(o, noClient, err)
 }
 
 // RefusedTo is like Done([Refused]), for a refusal that might be this client's fault. All refusals to the same client count as one failure,
@@ -184,7 +184,7 @@ func (l *Lease) DoneError(o Outcome, err error) {
 // fails the probes that RefusedTo requests.
 func (l *Lease) RefusedTo(client Key, err error) {
 	l.end(Refused, client, err)
-	needsProbe := l.endpoint != nil && !l.Ejected() && !l.endpoint.isBusy(err)
+	needsProbe := l.endpoint != nil && !l.Ejected() && !l.endpoint.closedBecauseBusy(err)
 	if needsProbe {
 		l.Suspect()
 	}
@@ -204,19 +204,19 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 		l.endpoint.release()
 		return
 	}
-	if l.endpoint.isBusy(err) { // The endpoint only limits its connection rate, which must not eject it.
+	if l.endpoint.closedBecauseBusy(err) { // The endpoint only limits its connection rate, which must not eject it.
 		l.endpoint.failures.Add(1)
 		if o != Unserved { // With Unserved, the client may have caused the close.
 			l.endpoint.noteBusy()
 		}
-		l.endpoint.beginBackoff(Unserved)
+		l.endpoint.beginBackoff(Unserved) // Whatever o is, merely accepting a connection must not end this backoff.
 		l.endpoint.release()
 		return
 	}
 	// Update the health first, so that the next pick knows it when the connection is released.
 	switch o {
 	case ConnectFailed, Refused:
-		l.endpoint.fail(failure{client: client}, o, err)
+		l.endpoint.fail(failure{refusedClient: client}, o, err)
 	case Unserved:
 		l.endpoint.failures.Add(1)
 		l.endpoint.beginBackoff(o)
@@ -227,7 +227,7 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 	case Served:
 		// A connection that was picked before the backoff began does not show that the endpoint works again.
 		if l.backedOff {
-			l.endpoint.endBackoff(true)
+			l.endpoint.endBackoff(servedClient)
 		}
 		l.succeed(servedClient)
 	}

@@ -11,8 +11,8 @@ import (
 const (
 	// overdueTime is how long an endpoint counts as slow after an overdue login.
 	overdueTime = 30 * time.Second
-	// An endpoint stops counting as slow when it responds to a login within timelyResponse. That is fast enough to be worth a retry for a
-	// client that is stuck at another endpoint.
+	// An endpoint stops counting as slow when it responds within timelyResponse, even if that login was already overdue. Clients that are
+	// stuck elsewhere would still gain from a retry at this endpoint.
 	timelyResponse = 15 * time.Second
 	// hangShownFor is how long the status keeps reporting after the latest overdue login. It is long, as a slow endpoint gets few clients.
 	hangShownFor = 5 * time.Minute
@@ -27,14 +27,14 @@ type overdueLogins struct {
 
 // LoginOverdue is called every few seconds while the client waits for a response to CONNECT. Each call penalises the endpoint like a
 // refused login, so that some later picks skip it; see [refusals]. Without that, an endpoint whose clients give up would have the fewest
-// connections, and attract even more clients. key is the [PickInfo].Key of the pick, and client identifies the client.
-func (l *Lease) LoginOverdue(key, client Key, waited time.Duration) {
+// connections, and attract even more clients. hashKey is the [PickInfo].Key of the pick. client tells clients apart for the status.
+func (l *Lease) LoginOverdue(hashKey, client Key, waited time.Duration) {
 	if l.endpoint == nil {
 		return
 	}
 	l.endpoint.loginOverdueAt.Store(timestamp(l.endpoint.pool.now()))
-	l.endpoint.loseTurns(key)
-	if !l.otherPort {
+	l.endpoint.loseTurns(hashKey)
+	if !l.otherPort { // The status omits hangs at a separate WebSocket port.
 		l.endpoint.mu.Lock()
 		l.endpoint.overdue.add(client, waited)
 		l.endpoint.mu.Unlock()
@@ -56,10 +56,10 @@ func (e *endpointState) hangTime(now time.Duration) time.Duration {
 	return e.overdue.waited
 }
 
-// isOnlySlow reports whether the endpoint has overdue logins, but has not failed repeatedly while other endpoints accepted clients. In a
-// reconnect storm, that is true of all endpoints. [tier.pickInstead] then follows the balancing policy, to keep the clients evenly spread.
+// isOnlySlow reports whether the endpoint has overdue logins, but does not seem worse than the others. In a reconnect storm, all endpoints
+// are only slow. [tier.pickInstead] then follows the balancing policy, to keep the clients evenly spread.
 func (e *endpointState) isOnlySlow(now time.Duration) bool {
-	return isRecent(&e.loginOverdueAt, now, overdueTime) && e.refusals.doublings.Load() <= maxDoublings
+	return isRecent(&e.loginOverdueAt, now, overdueTime) && !e.refusals.keepFailingWhileOthersAccept()
 }
 
 // HasPromptAlternative reports whether the search has an untried endpoint without recent overdue logins, such as an idle one. l is the

@@ -28,12 +28,12 @@ type Pool struct {
 
 	acceptedLogins atomic.Uint64 // counts the calls of Lease.LoginAccepted
 	worked         atomic.Bool   // see HasWorked
-	checked        atomic.Bool   // Check is running
-	updated        chan struct{} // signals Check that endpoints appeared or disappeared
+	checkRunning   atomic.Bool
+	updated        chan struct{} // tells the active health check that endpoints appeared or disappeared
 	ejecting       sync.Mutex    // serializes ejections, so that they respect MaxEjected; taken before endpointState.mu
 
-	probeRequests chan struct{} // signals Verify that an endpoint needs a probe
-	revisits      chan struct{} // wakes Revisit
+	probeRequests chan struct{} // wakes Verify, the passive health check
+	revisits      chan struct{} // wakes Revisit, which probes only for the status
 	failures      chan struct{} // see Failures
 
 	mu               sync.Mutex                // serializes the building of snapshots
@@ -43,7 +43,7 @@ type Pool struct {
 	lastID           EndpointID
 	firstEndpointsAt time.Duration // 0 until the pool gets its first endpoints
 
-	exclusions map[string]Exclusion        // by owner
+	exclusions map[string]Exclusion        // by the owner that was passed to Exclude
 	excluded   map[string]appliedExclusion // the result of the exclusions, by address
 	wanted     []string                    // the addresses of WantLogin, sorted
 }
@@ -55,10 +55,11 @@ type PickInfo struct {
 	// Unfit are endpoints that the caller has ruled out for this connection. They are never picked. Unlike Avoid, Unfit does not make the
 	// pick count as a retry.
 	Unfit []EndpointID
-	// Harmless means that a refused login would not hurt the client, as when a connected client is moved to another node. Pick then does
-	// not avoid endpoints that have recently refused logins.
+	// Harmless makes Pick ignore that endpoints have recently refused logins. Set it if a refusal would not hurt the client, as when a
+	// connected client is moved to another node.
 	Harmless bool
-	// NoRetry means that the client gets no other endpoint if this one accepts the connection and then closes it.
+	// NoRetry means that the client gets no other endpoint if this one accepts the connection and then closes it. Only probation uses
+	// it; see [tier.waivesProbation].
 	NoRetry bool
 }
 
@@ -117,10 +118,10 @@ func (p *Pool) Take(id EndpointID) (Lease, error) {
 	return newLease(m.state), nil
 }
 
-// InUse reports whether an endpoint is in the pool, healthy, and neither drained nor terminating.
+// InUse reports whether an endpoint is in service, with or without connections: in the pool, healthy, and neither drained nor terminating.
 func (p *Pool) InUse(id EndpointID) bool {
 	m := p.current.Load().member(id)
-	return m != nil && m.serves()
+	return m != nil && m.inService()
 }
 
 // Drained reports whether an endpoint is in the pool, and is drained manually.
@@ -129,10 +130,10 @@ func (p *Pool) Drained(id EndpointID) bool {
 	return m != nil && m.draining
 }
 
-// Full reports whether an endpoint is in use, and has reached its MaxConnections.
+// Full reports whether an endpoint is in service, and has reached its MaxConnections.
 func (p *Pool) Full(id EndpointID) bool {
 	m := p.current.Load().member(id)
-	return m != nil && m.serves() && m.state.full(m.state.active.Load())
+	return m != nil && m.inService() && m.state.full(m.state.active.Load())
 }
 
 // AdoptConnection counts a connection that the previous process has handed over, regardless of limits. If the endpoint at addr is not in
@@ -145,7 +146,7 @@ func (p *Pool) AdoptConnection(addr, name, node string) Lease {
 	if !e.present.Load() && hasLabel {
 		e.setLabel(label{name, node})
 	}
-	e.workedBefore.Store(true)
+	e.workedBeforeUpgrade.Store(true)
 	p.worked.Store(true)
 	e.active.Add(1) // under the lock, as Update forgets endpoints without connections
 	return Lease{endpoint: e}
@@ -167,9 +168,9 @@ func (p *Pool) Update(endpoints []Endpoint) {
 	p.mu.Lock()
 	members, present := p.buildMembers(endpoints)
 	p.drains = p.applyDrainRule()
-	p.excluded = p.applyExclusions(members)
+	p.excluded = p.firmestExclusions(members)
 	p.markPresent(present)
-	p.current.Load().startRecoveredSlowly(members)
+	p.current.Load().slowStartFormerlyImpaired(members)
 	changes := p.publish(p.current.Load().Options, members)
 	p.mu.Unlock()
 	beat.Wake(p.updated)
@@ -223,7 +224,7 @@ func (p *Pool) markPresent(present map[string]bool) {
 	}
 }
 
-// stateOf returns the state of the endpoint at addr, and creates it if necessary. p.mu is held.
+// stateOf returns the endpoint's state, and creates it if necessary. p.mu is held.
 func (p *Pool) stateOf(addr string) *endpointState {
 	e := p.known[addr]
 	if e == nil {
@@ -319,26 +320,26 @@ func (p *Pool) Connections(addr string) int64 {
 func (p *Pool) Changed() <-chan struct{} { return p.current.Load().replaced }
 
 // publish makes a new snapshot the current one. If that snapshot allows no ejections, publish restores the ejected endpoints, and returns
-// a change for each one that is then in use. p.mu is held.
+// a change for each one that is then healthy. p.mu is held.
 func (p *Pool) publish(o Options, members []member) []Change {
 	s := newSnapshot(p, o, members)
 	close(p.current.Swap(s).replaced)
-	p.signalFailure() // the last endpoint that works may be gone or drained
+	p.signalMayBeFailing() // the last endpoint that works may be gone or drained
 
 	var reason string
 	switch {
 	case o.MaxFails == 0:
 		reason = "passive health checking was turned off"
-	case s.single:
+	case s.singleEndpoint:
 		reason = "it is the only endpoint left"
 	default:
 		return nil
 	}
 	var changes []Change
 	for _, m := range s.members {
-		wasEjected := m.state.reinstate()
+		wasEjected := m.state.endEjectionWithoutProof()
 		if wasEjected && !m.state.unhealthy() {
-			changes = append(changes, m.state.change(true, reason))
+			changes = append(changes, m.state.restoredChange(reason))
 		}
 	}
 	return changes
@@ -347,7 +348,7 @@ func (p *Pool) publish(o Options, members []member) []Change {
 // notify calls OnChange. No lock may be held.
 func (p *Pool) notify(changes []Change) {
 	if len(changes) > 0 {
-		p.signalFailure()
+		p.signalMayBeFailing()
 	}
 	onChange := p.current.Load().OnChange
 	if onChange == nil {

@@ -14,7 +14,7 @@ import (
 // and the log. It is "" if the endpoint is in use and has no recent failures. e.mu is held.
 func (e *endpointState) reason(s *snapshot, now time.Duration) string {
 	retryAt := time.Duration(e.retryAt.Load())
-	if retryAt == 0 { // The endpoint is not ejected.
+	if retryAt == notEjected {
 		return e.reasonInUse(s, now)
 	}
 	return e.reasonEjected(s, retryAt-now)
@@ -31,7 +31,7 @@ func (e *endpointState) reasonInUse(s *snapshot, now time.Duration) string {
 	switch {
 	case count < e.threshold(s.MaxFails):
 		return text
-	case s.single:
+	case s.singleEndpoint:
 		return text + ", in use as the only endpoint"
 	}
 	return text + ", in use because too many others are out"

@@ -6,8 +6,8 @@ import (
 )
 
 // An endpoint that refuses every login gains no connections, so a policy that counts connections would send it all new clients. To prevent
-// that, each refused or overdue login costs the endpoint some turns. A turn is one occasion on which the policy chooses the endpoint. When
-// the endpoint loses a turn, another endpoint gets that client.
+// that, each login that is refused or overdue (no CONNACK for several seconds) costs the endpoint some turns. A turn is one occasion on
+// which the policy chooses the endpoint. When the endpoint loses a turn, another endpoint gets that client.
 //
 // The penalty is not a time, because a device may try again after a second or after some minutes. Nor is it added to the connection count,
 // because a restarted node can be 100,000 connections behind the others.
@@ -22,11 +22,13 @@ const (
 
 // refusals is an endpoint's penalty. It is cleared when the endpoint accepts a login or restarts.
 type refusals struct {
-	doublings atomic.Uint32 // How often the cost of a refusal has doubled. loseTurns caps it at maxDoublings.
+	doublings atomic.Uint32 // Counts refusals between which another endpoint accepted a login. Only the first maxDoublings raise the cost.
 	accepted  atomic.Uint64 // The pool's acceptedLogins at the latest refusal.
 	turnsLost atomic.Int32  // How many more times the endpoint will be passed over.
 	keys      atomic.Uint64 // A Bloom filter of the refused clients' hash keys. With [Hash], the penalty spares most other clients.
 }
+
+func (r *refusals) keepFailingWhileOthersAccept() bool { return r.doublings.Load() > maxDoublings }
 
 // LoginRefused reports that the endpoint has refused a client for a reason that may be the client's, such as its password. That does not
 // affect the endpoint's health. key is the [PickInfo].Key of the pick.
@@ -60,8 +62,8 @@ func (l *Lease) LoginAccepted(took time.Duration) {
 	}
 	l.endpoint.pool.acceptedLogins.Add(1)
 	l.endpoint.refusals.forget()
-	if !l.otherPort {
-		l.endpoint.admittedAt.Store(timestamp(l.endpoint.pool.now() - took))
+	if !l.otherPort { // A separate WebSocket port does not affect the endpoint's health.
+		l.endpoint.clientLoginBeganAt.Store(timestamp(l.endpoint.pool.now() - took))
 		l.endpoint.noteLogin()
 	}
 }
@@ -101,7 +103,7 @@ func (t *tier) pick(q query) *endpointState {
 	if first == nil {
 		return nil
 	}
-	ignoresRefusals := q.snapshot.hasFixedOrder() || q.Harmless
+	ignoresRefusals := q.snapshot.ignoresLoad() || q.Harmless // Harmless: a refusal would not hurt this client.
 	if ignoresRefusals || !first.refusals.losesTurn(q.Key) {
 		return first
 	}
@@ -114,13 +116,12 @@ func (t *tier) pick(q query) *endpointState {
 }
 
 // pickInstead picks a replacement for first among the endpoints without a penalty, and reduces every penalty in the tier by one turn.
-// If there is no replacement, it picks at random. But if first is only slow (see isOnlySlow), it returns nil, and the caller keeps first.
-//
-// It ignores probations (see [outages]). Otherwise endpoints that refuse everybody could pass their clients to each other, and never to a
-// working endpoint on probation.
+// If there is no replacement, it picks at random, because the policy may prefer the emptiest. But if first is merely slow to answer, as all
+// endpoints are in a reconnect storm, it returns nil to keep the policy's choice.
 func (t *tier) pickInstead(q query, first *endpointState) *endpointState {
 	notRefusing := q
 	notRefusing.avoidRefusing = true
+	// Unlike t.choose, this does not avoid an endpoint that has crashed repeatedly. That endpoint may be the only one that accepts logins.
 	e := t.picker.pick(notRefusing)
 	for _, c := range t.candidates {
 		if c.endpoint.refusals.losesTurn(q.Key) {

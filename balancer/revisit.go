@@ -18,7 +18,7 @@ const (
 	revisitPause = 5 * time.Second
 )
 
-// Revisit keeps the status that operators see for unreachable endpoints current, until the context ends.
+// Revisit probes unreachable endpoints to update the status that operators see, until the context ends.
 //
 // After failed connections, an endpoint's [Contact] shows a ConnectError until a connection succeeds. If the endpoint gets no more clients,
 // that error would stay forever. So Revisit probes such endpoints until a probe succeeds. It skips endpoints that are ejected or fail their

@@ -74,7 +74,7 @@ func (s *Search) Failed(l *Lease, err error) {
 //     whole pool.
 func (s *Search) costsNoTry(l *Lease, err error) bool {
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		knownToBeDown := l.ejection != 0
+		knownToBeDown := l.ejectionNumber != 0
 		return s.Tries != 1 && !knownToBeDown
 	}
 	return errors.Is(err, ErrNoRoute)
@@ -89,7 +89,7 @@ func (s *Search) Watch(l *Lease) Watch {
 		otherPort: l.otherPort,
 		picked:    slices.Clip(s.picked),
 		unfit:     s.Unfit,
-		mayLeave:  !s.returned && maySkipMore,
+		mayGiveUp: !s.returned && maySkipMore,
 	}
 }
 

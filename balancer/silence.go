@@ -20,8 +20,8 @@ const (
 	backupSynWait = time.Second + minSynWait
 	// congestionTime is how long an endpoint does not count as an alternative after an attempt to connect to it was overdue.
 	congestionTime = time.Second
-	// silenceTime is how long picks avoid a silent endpoint, unless it works earlier. It is longer than a probe's timeout, so that a failed
-	// probe can prolong the silence before it ends.
+	// silenceTime is how long a silent endpoint is avoided, unless it works earlier. It exceeds verifyTimeout, the timeout of a probe, so
+	// that a failed probe can prolong the silence before it ends.
 	silenceTime = verifyTimeout + time.Second
 )
 
@@ -48,7 +48,7 @@ func isRecent(at *atomic.Int64, now, d time.Duration) bool {
 	return t != 0 && now-t < d
 }
 
-// port returns the state of the endpoint's own port, or of its other port; see [Lease.UseOtherPort].
+// port returns the state of the endpoint's own port, or of a second port of its host, such as the WebSocket port.
 func (e *endpointState) port(other bool) *portState {
 	if other {
 		return &e.otherPort
@@ -62,13 +62,13 @@ type Watch struct {
 	endpoint      *endpointState
 	picked, unfit []EndpointID // The endpoints that the search has already tried, and those that its caller rules out.
 	otherPort     bool
-	mayLeave      bool // The search allows giving up on this endpoint; see [Search.Watch].
+	mayGiveUp     bool
 }
 
 // Unanswered is called several times a second while the endpoint has not answered SYN. It returns ErrSilent if the attempt should end.
 //
 // A live endpoint also drops SYN when its accept queue is full. In a reconnect storm, going from one full queue to the next would only add
-// load. So the attempt ends only if this endpoint accepts no other connections either, and another endpoint has no overdue attempts.
+// load. So the attempt goes on if this endpoint still accepts other connections, or if all other endpoints have overdue attempts too.
 func (w Watch) Unanswered(waited time.Duration) error {
 	if w.endpoint == nil {
 		return nil
@@ -80,7 +80,7 @@ func (w Watch) Unanswered(waited time.Duration) error {
 		return nil
 	}
 	port.overdueAt.Store(timestamp(now))
-	mustStay := !w.mayLeave || w.endpoint.pool.current.Load().Strict
+	mustStay := !w.mayGiveUp || w.endpoint.pool.current.Load().Strict // Strict keeps each client on a fixed endpoint.
 	if mustStay {
 		return nil
 	}
@@ -127,20 +127,21 @@ func (w Watch) isAlternative(e *endpointState, now time.Duration) bool {
 
 func (e *endpointState) beginSilence() { e.silentUntil.Store(int64(e.pool.now() + silenceTime)) }
 
-// probedInSilence ends or prolongs a silence by the result of a probe. If the probe succeeded, the endpoint may be distant, so later
-// attempts allow for the time that it took.
-func (e *endpointState) probedInSilence(alive bool, took time.Duration) {
-	switch {
-	case e.silentUntil.Load() == 0: // The endpoint is not silent.
-	case alive:
-		e.ownPort.connectTime.Store(int64(took))
+// endAnySilence is called after a successful probe. A silent endpoint may just be distant, so later attempts allow for the probe's time.
+func (e *endpointState) endAnySilence(probeTook time.Duration) {
+	if e.silentUntil.Load() != 0 {
+		e.ownPort.connectTime.Store(int64(probeTook))
 		e.silentUntil.Store(0)
-	default:
+	}
+}
+
+// prolongAnySilence is called after a failed probe.
+func (e *endpointState) prolongAnySilence() {
+	if e.silentUntil.Load() != 0 {
 		e.beginSilence()
 	}
 }
 
-// avoidsSilent reports whether the query skips the endpoint because it is silent.
 func (q *query) avoidsSilent(e *endpointState) bool {
 	until := time.Duration(e.silentUntil.Load())
 	return until != 0 && !q.ignoreBackoff && until > q.now()

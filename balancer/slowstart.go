@@ -16,11 +16,11 @@ func (s SlowStart) on() bool {
 	return s.ConnectsPerSecond > 0 && s.For > 0
 }
 
-// next takes a token for one connection, and returns the bucket's new state and whether there was a token. The state, spent, is the time at
-// which the bucket will be full again. Each connection moves it one step later. This is the generic cell rate algorithm (ITU-T I.371).
-func (s SlowStart) next(spent, now time.Duration) (after time.Duration, ok bool) {
+// next computes when the bucket would be full again after one more connection, and whether it has a token for that connection. This is the
+// generic cell rate algorithm (ITU-T I.371).
+func (s SlowStart) next(fullAt, now time.Duration) (after time.Duration, ok bool) {
 	step := time.Second / time.Duration(s.ConnectsPerSecond)
-	after = max(spent, now) + step
+	after = max(fullAt, now) + step
 	return after, after-now <= max(burst, step)
 }
 
@@ -31,19 +31,19 @@ func (e *endpointState) startSlowly() {
 		return
 	}
 	e.slowStartBucket.Store(0)
-	e.slowUntil.Store(int64(e.pool.now() + s.For))
+	e.slowStartUntil.Store(int64(e.pool.now() + s.For))
 }
 
-// inSlowStart reports whether the endpoint is in slow start. It ends a slow start that is over, so that later picks need no clock.
+// inSlowStart also ends a slow start that is over, so that later picks need no clock.
 func (q *query) inSlowStart(e *endpointState) bool {
-	until := e.slowUntil.Load()
+	until := e.slowStartUntil.Load()
 	if until == 0 || q.ignoreSlowStart {
 		return false
 	}
 	if q.snapshot.SlowStart.on() && q.now() < time.Duration(until) {
 		return true
 	}
-	e.slowUntil.CompareAndSwap(until, 0)
+	e.slowStartUntil.CompareAndSwap(until, 0)
 	return false
 }
 
@@ -59,12 +59,12 @@ func (q *query) rateLimited(e *endpointState) bool {
 // takeToken charges one connection to the endpoint's slow start, if it has one. It fails if no token is left.
 func (q *query) takeToken(e *endpointState) bool {
 	for q.inSlowStart(e) {
-		spent := e.slowStartBucket.Load()
-		after, ok := q.snapshot.SlowStart.next(time.Duration(spent), q.now())
+		fullAt := e.slowStartBucket.Load()
+		after, ok := q.snapshot.SlowStart.next(time.Duration(fullAt), q.now())
 		if !ok {
 			return false
 		}
-		if e.slowStartBucket.CompareAndSwap(spent, int64(after)) {
+		if e.slowStartBucket.CompareAndSwap(fullAt, int64(after)) {
 			break
 		}
 	}

@@ -9,20 +9,20 @@ import (
 // states that it points to.
 type snapshot struct {
 	Options
-	members []member // in the order of Update
-	public  []Member // the same, for callers
-	tiers   []tier   // primary, backup and impaired; without empty ones
-	single  bool     // the pool has only one endpoint
+	members        []member // in the order of Update
+	public         []Member // the same, for callers
+	tiers          []tier   // primary, backup and impaired; without empty ones
+	singleEndpoint bool     // the pool has only one endpoint
 
 	replaced chan struct{} // closed when another snapshot becomes the current one
 
 	unimpairedTiers int         // how many tiers precede the impaired tier; see [Endpoint.Impaired]
 	terminating     []candidate // not in the tiers; see [Endpoint.Terminating]
-	wanted          []candidate // part of the primary tier; see [Pool.WantLogin]
+	wantedForLogin  []candidate // primary endpoints that get some clients as a test; see [Pool.WantLogin]
 
 	// [Pool.Exclude] keeps endpoints out of the tiers. The [Firmness] of an exclusion says whether it is lifted when no endpoint is left.
-	weakest    Firmness  // the lowest firmness among the exclusions
-	lastResort *snapshot // this snapshot with the weakest exclusions lifted; nil if none can be lifted
+	lowestFirmness Firmness  // among the exclusions; Always if there are none
+	lastResort     *snapshot // this snapshot with the least firm exclusions lifted; nil if none can be lifted
 }
 
 // member is an endpoint of the pool, with those of its properties that may change from one snapshot to the next.
@@ -43,32 +43,33 @@ type tier struct {
 
 // newSnapshot reads the drains and exclusions of p. p.mu is held, or p is not shared yet.
 func newSnapshot(p *Pool, o Options, members []member) *snapshot {
-	return snapshotFrom(WhileOthersServe, p, o, members)
+	const leastFirm = WhileOthersServe
+	return buildSnapshot(leastFirm, p, o, members)
 }
 
-// snapshotFrom builds a snapshot that ignores the exclusions that are less firm than minimum, and then its lastResort.
-func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snapshot {
+// buildSnapshot builds a snapshot that ignores the exclusions that are less firm than minimum, and then its lastResort.
+func buildSnapshot(minimum Firmness, p *Pool, o Options, members []member) *snapshot {
 	s := &snapshot{
-		Options:  o,
-		members:  make([]member, len(members)),
-		public:   make([]Member, len(members)),
-		single:   len(members) == 1,
-		replaced: make(chan struct{}),
-		weakest:  Always,
+		Options:        o,
+		members:        make([]member, len(members)),
+		public:         make([]Member, len(members)),
+		singleEndpoint: len(members) == 1,
+		replaced:       make(chan struct{}),
+		lowestFirmness: Always,
 	}
 	for i, m := range members {
 		m.drainReason, m.draining = p.drains[m.Addr]
 		m.exclusionReason = ""
-		if exclusion, found := p.excluded[m.Addr]; found && exclusion.holds >= minimum {
+		if exclusion, found := p.excluded[m.Addr]; found && exclusion.firmness >= minimum {
 			m.exclusionReason = exclusion.reason
-			s.weakest = min(s.weakest, exclusion.holds)
+			s.lowestFirmness = min(s.lowestFirmness, exclusion.firmness)
 		}
 		s.members[i] = m
 		s.public[i] = Member{m.state.id, m.Addr, m.MaxConnections}
 	}
 	s.buildTiers(p)
-	if s.weakest < Always {
-		s.lastResort = snapshotFrom(s.weakest+1, p, o, members)
+	if s.lowestFirmness < Always {
+		s.lastResort = buildSnapshot(s.lowestFirmness+1, p, o, members)
 	}
 	return s
 }
@@ -94,7 +95,7 @@ func (s *snapshot) buildTiers(p *Pool) {
 		default:
 			primary = append(primary, c)
 			if slices.Contains(p.wanted, m.Addr) {
-				s.wanted = append(s.wanted, c)
+				s.wantedForLogin = append(s.wantedForLogin, c)
 			}
 		}
 	}
@@ -121,10 +122,9 @@ func (s *snapshot) member(id EndpointID) *member {
 	return nil
 }
 
-// pick reserves a connection on an endpoint, or returns nil. It tries the primary and backup endpoints, then the impaired and the
-// terminating ones, and, only if all endpoints are unhealthy, ignores health. The package comment explains the steps.
+// pick reserves a connection on an endpoint, or returns nil. The package comment explains the steps.
 func (s *snapshot) pick(q query) *endpointState {
-	s = s.effective()
+	s = s.effective() // Lift exclusions if no other endpoint is left.
 	q.snapshot = s
 	if e := s.pickWanted(q); e != nil {
 		return e
@@ -169,7 +169,7 @@ func (s *snapshot) pickAmong(tiers []tier, q query) *endpointState {
 // dead endpoints have the fewest connections and the policy would prefer them.
 func (s *snapshot) pickUnhealthy(q query) *endpointState {
 	q.ignoreHealth = true
-	if s.ranks(q.Key) {
+	if s.ranksEndpointsFor(q.Key) {
 		return byPolicy(s.tiers, q)
 	}
 	for _, t := range s.tiers {
@@ -180,11 +180,11 @@ func (s *snapshot) pickUnhealthy(q query) *endpointState {
 	return nil
 }
 
-// hasFixedOrder reports whether a client gets its endpoint regardless of load and of refused logins.
-func (s *snapshot) hasFixedOrder() bool { return s.Strict || s.Policy == First }
+// ignoresLoad reports whether a client gets its endpoint regardless of load and of refused logins, so that all mqedge instances agree.
+func (s *snapshot) ignoresLoad() bool { return s.Strict || s.Policy == First }
 
-// ranks reports whether the policy has a fixed preference among the endpoints for this key. The pickers then implement [ranking].
-func (s *snapshot) ranks(key Key) bool {
+// ranksEndpointsFor reports whether the policy orders the endpoints by preference for this key. The pickers then implement [ranking].
+func (s *snapshot) ranksEndpointsFor(key Key) bool {
 	hashesKey := s.Policy == Hash && key != 0 // 0 means that the connection has no key.
 	return s.Policy == First || hashesKey
 }
@@ -196,9 +196,8 @@ func byPolicy(tiers []tier, q query) *endpointState {
 		if e := t.pick(q); e != nil {
 			return e
 		}
-		backupIsNext := i+1 < len(tiers)
-		staysWithPrimaries := backupIsNext && !q.isRetry()
-		if !staysWithPrimaries || q.ignoreBackoff {
+		isLastTier := i == len(tiers)-1
+		if isLastTier || q.isRetry() || q.ignoreBackoff {
 			continue
 		}
 		despiteBackoff := q
@@ -210,7 +209,6 @@ func byPolicy(tiers []tier, q query) *endpointState {
 	return nil
 }
 
-// allUnhealthy reports whether no endpoint in any tier is healthy.
 func (s *snapshot) allUnhealthy() bool {
 	for _, t := range s.tiers {
 		for _, c := range t.candidates {

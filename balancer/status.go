@@ -23,7 +23,7 @@ type EndpointStatus struct {
 	Source   string `json:"source"`
 	Backup   bool   `json:"backup"`
 	Up       bool   `json:"up"`       // it is neither Ejected nor failing its active health check
-	Draining bool   `json:"draining"` // it is Drained, or it is Excluded although it is Up
+	Draining bool   `json:"draining"` // it is Drained, or both Excluded and Up
 	Ejected  bool   `json:"ejected"`  // failed connections or probes have taken it out of service
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
 
@@ -32,13 +32,13 @@ type EndpointStatus struct {
 	// Cause is why it is not up. Unlike Reason, it has no counts or times, so it is equal for endpoints that fail in the same way.
 	Cause string `json:"cause,omitempty"`
 
-	Contact Contact `json:"-"`
+	Contact Contact `json:"-"` // Whether mqedge can connect to it.
 
 	// Drained means that it is out of service on purpose: by a command, because its pod is terminating, or because it has told its health
 	// check that it wants no new connections.
 	Drained bool `json:"drained,omitempty"`
 	// Excluded means that mqedge gives it no new connections for one of these reasons: it is [Endpoint].Impaired, its EMQX node runs without
-	// its hooks, or that node is not known to be in the cluster.
+	// its ExHook hooks, or that node is not known to be in the cluster.
 	Excluded bool `json:"excluded,omitempty"`
 
 	// Refusing means that it is down only because it has refused new clients, as a full node does. It may still serve connected clients.
@@ -63,7 +63,7 @@ type EndpointStatus struct {
 	FailuresTotal  uint64  `json:"failures_total"`            // attempts that failed or were refused
 	RetriesTotal   uint64  `json:"retries_total"`             // attempts that followed a failure at another endpoint
 	ConnectSeconds float64 `json:"connect_seconds,omitempty"` // how long the latest successful connect took
-	AnswerSeconds  float64 `json:"answer_seconds,omitempty"`  // the median of the latest response times; 0 while too few are known
+	AnswerSeconds  float64 `json:"answer_seconds,omitempty"`  // the median recent wait for a CONNACK or other response; 0 if unknown
 }
 
 // Status describes the pool. The counters are read one by one while connections come and go, so they may disagree slightly.
@@ -103,7 +103,7 @@ func (p *Pool) Absent() []EndpointStatus {
 
 // observation is the state of an endpoint at one moment, so that the fields of its status agree with the reasons.
 type observation struct {
-	now       time.Duration
+	now       time.Duration // since the pool was created
 	ejected   bool
 	refusing  bool   // as in [EndpointStatus]
 	failures  string // a description of the recent failures
@@ -137,7 +137,7 @@ func (s *snapshot) observe(m member, now time.Duration) observation {
 	}
 	e.mu.Unlock()
 	o.active = e.active.Load()
-	o.excluded = s.withholds(m) || s.avoidsImpaired(m)
+	o.excluded = s.exclusionInForce(m) || s.avoidsImpaired(m)
 	return o
 }
 
@@ -163,8 +163,8 @@ func (s *snapshot) reasons(m member, o observation) []string {
 	if o.check.reason != "" {
 		reasons = append(reasons, o.check.reason)
 	}
-	if between := time.Duration(e.lateInterval.Load()); between != 0 {
-		reasons = append(reasons, fmt.Sprintf("checked only every %v: there are too many endpoints for health.active.interval", between.Round(time.Second)))
+	if interval := time.Duration(e.actualCheckInterval.Load()); interval != 0 {
+		reasons = append(reasons, fmt.Sprintf("checked only every %v: there are too many endpoints for health.active.interval", interval.Round(time.Second)))
 	}
 	if o.failures != "" {
 		reasons = append(reasons, o.failures)
@@ -173,7 +173,7 @@ func (s *snapshot) reasons(m member, o observation) []string {
 	if silent && !o.ejected {
 		reasons = append(reasons, "silent: a connection attempt got no response, so other endpoints are preferred")
 	}
-	slowFor := time.Duration(e.slowUntil.Load()) - o.now
+	slowFor := time.Duration(e.slowStartUntil.Load()) - o.now
 	if slowFor > 0 && s.SlowStart.on() {
 		slowFor = max(slowFor.Round(time.Second), time.Second)
 		reasons = append(reasons, fmt.Sprintf("slow start: %d connections/s for %v", s.SlowStart.ConnectsPerSecond, slowFor))
@@ -214,7 +214,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Contact:        o.contact,
 		DownSince:      o.downSince,
 		UpSince:        p.timeOf(e.upAt.Load()),
-		AdmittedAt:     p.timeOf(e.admittedAt.Load()),
+		AdmittedAt:     p.timeOf(e.clientLoginBeganAt.Load()),
 		Connections:    o.active,
 		MaxConnections: m.MaxConnections,
 		ConnectsTotal:  e.connects.Load(),

@@ -6,18 +6,18 @@ import (
 )
 
 // Surplus tells a rebalance how many connections to move away from each endpoint, by address. Each endpoint has a fair share of all
-// connections, in proportion to its weight. A backup has no share while there are primary endpoints. The connections above an endpoint's
-// share are surplus if they exceed threshold percent of it.
+// connections, in proportion to its weight. A backup has no share while there are primary endpoints. If an endpoint exceeds its share by
+// more than thresholdPercent, its connections above the share are surplus.
 //
 // With [Hash], [Lease.Misplaced] says which connections to move. With [Options].Strict, all connections with the same hash key belong on
 // one endpoint, whatever its share. Every connection then counts as surplus, and Misplaced alone decides.
 //
-// Endpoints that have only ever failed are ignored. Unless requireAll is true, so are those that are drained, excluded, impaired or
-// unhealthy, with their connections.
+// Endpoints that have only ever failed are ignored. Other endpoints that are out of use, for example drained or unhealthy, are ignored too,
+// with their connections. With requireAll, the rebalance waits for them instead.
 //
-// The rebalance has to wait if a remaining endpoint cannot take its share: it is out of use, in slow start, on probation after repeated
-// failures, or full. surplus is then nil, and waitsFor is a sentence that names this endpoint.
-func (p *Pool) Surplus(threshold int, requireAll bool) (surplus map[string]int, waitsFor string) {
+// It also waits for an endpoint that is in slow start, on probation after repeated failures, or full below its share. surplus is then nil,
+// and waitsFor is a sentence that names the endpoint.
+func (p *Pool) Surplus(thresholdPercent int, requireAll bool) (surplus map[string]int, waitsFor string) {
 	s := p.current.Load()
 	counted, waitsFor := p.countedMembers(s, requireAll)
 	if waitsFor != "" {
@@ -36,7 +36,7 @@ func (p *Pool) Surplus(threshold int, requireAll bool) (surplus map[string]int, 
 			return nil, m.describe("is full")
 		}
 		excess := float64(connections) - math.Ceil(share)
-		tolerated := share * float64(threshold) / 100
+		tolerated := share * float64(thresholdPercent) / 100
 		if excess >= 1 && excess > tolerated {
 			surplus[m.Addr] = int(excess)
 		}
@@ -62,7 +62,6 @@ func totalsOf(members []*member) totals {
 	return t
 }
 
-// shareOf returns the connections that an endpoint's weight gives it. A backup gets none while there are primary endpoints.
 func (t totals) shareOf(m *member) float64 {
 	switch {
 	case !m.Backup:
@@ -115,26 +114,26 @@ func (m *member) describe(predicate string) string {
 	return fmt.Sprintf("endpoint %s (%s) %s", m.Name, m.Addr, predicate)
 }
 
-// Misplaced reports whether a rebalance may move the connection of l. key is the client's hash key, or 0. The policy [First] prefers a
-// particular endpoint, and so does [Hash] with a key. The connection may then move only if the preferred endpoint is another one and has
-// capacity. In all other cases, Misplaced returns true.
+// Misplaced reports whether a rebalance may move the connection of l. key is the client's hash key, or 0. If the policy prefers no
+// particular endpoint, any connection may move. [First], and [Hash] with a key, do prefer one. The connection may then move only if the
+// preferred endpoint is another one and has capacity.
 func (l *Lease) Misplaced(key Key) bool {
 	if l.endpoint == nil {
 		return true
 	}
 	p := l.endpoint.pool
 	s := p.current.Load()
-	if !s.ranks(key) || len(s.tiers) == 0 {
+	if !s.ranksEndpointsFor(key) || len(s.tiers) == 0 {
 		return true
 	}
 	q := query{PickInfo: PickInfo{Key: key}, pool: p, snapshot: s, clientEndpoint: l.endpoint}
-	for _, t := range s.tiers[:s.unimpairedTiers] {
+	for _, t := range s.tiers[:s.unimpairedTiers] { // The primary endpoints, and then the backups.
 		r, ok := t.picker.(ranking)
 		if !ok {
 			break
 		}
 		// Ignore load at first, or a client would look misplaced only because its own endpoint has a surplus.
-		preferred := r.first(&q, false)
+		preferred := r.first(&q, ignoringLoad)
 		if preferred == nil {
 			continue
 		}
@@ -142,7 +141,8 @@ func (l *Lease) Misplaced(key Key) bool {
 			return false
 		}
 		// If the preferred endpoint is overloaded, a pick would not send the client there.
-		wouldPick := r.first(&q, !s.Strict)
+		skipOverloaded := !s.Strict
+		wouldPick := r.first(&q, skipOverloaded)
 		return wouldPick == preferred
 	}
 	return false

@@ -1,7 +1,7 @@
 package balancer
 
-// Normally, a successful probe restores an endpoint that was ejected for refusing connections. With [Options].Trials, the probe only makes
-// a trial due: the pool's user tests the endpoint itself, and that result decides.
+// A trial is the caller's own test, such as a real request, of an endpoint that was ejected (taken out of use) for refusing connections.
+// Normally, a successful probe restores such an endpoint. With [Options].Trials, the probe only allows a trial, and the trial decides.
 
 // TakeTrial returns a lease for testing the endpoint, if a trial is due. The caller must then report the result once with [Lease.Done]. The
 // outcome [Served] restores the endpoint.
@@ -18,7 +18,8 @@ func (p *Pool) TakeTrial(id EndpointID) (lease Lease, due bool) {
 	return newLease(m.state), true
 }
 
-// Eject is like DoneError with [Refused], but ejects the endpoint without waiting for further failures, if the pool allows an ejection.
+// Eject is like DoneError with [Refused], but ejects the endpoint without waiting for further failures. [Options].MaxEjected still
+// applies, and a pool's only endpoint is not ejected.
 func (l *Lease) Eject(err error) {
 	if l.endpoint == nil || l.done {
 		return
@@ -28,7 +29,7 @@ func (l *Lease) Eject(err error) {
 	l.endpoint.release()
 }
 
-// offerTrial is called after a successful probe. If only a trial can restore the endpoint, it makes one due, and returns true.
+// offerTrial is called after a successful probe. If only a trial can restore the endpoint, it allows one, and returns true.
 func (e *endpointState) offerTrial() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -38,7 +39,7 @@ func (e *endpointState) offerTrial() bool {
 		return false
 	}
 	e.probeError = ""
-	e.retryAt.Store(int64(e.pool.now() + s.FailTimeout))
+	e.retryAt.Store(int64(e.pool.now() + s.FailTimeout)) // Schedule the next probe, in case no trial restores the endpoint.
 	e.trialDue.Store(true)
 	return true
 }

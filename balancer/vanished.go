@@ -34,7 +34,7 @@ func (p *Pool) SeenWorking() bool {
 	seen := false
 	for i := range s.members {
 		m := &s.members[i]
-		if !m.serves() || m.Impaired != "" {
+		if !m.inService() || m.Impaired != "" {
 			continue
 		}
 		if !s.countsFailuresOf(m.state) { // Without passive health there are no such probes. Use the latest attempt, however old.

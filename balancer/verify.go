@@ -38,7 +38,7 @@ func (p *Pool) Verify(ctx context.Context, prober Prober) {
 	}
 }
 
-// verifyEvery returns the time between two rounds of Verify.
+// verifyEvery returns the pause between rounds.
 func (s *snapshot) verifyEvery() time.Duration {
 	return max(min(time.Second, s.FailTimeout/4), 10*time.Millisecond)
 }
@@ -46,7 +46,6 @@ func (s *snapshot) verifyEvery() time.Duration {
 // wakeVerify makes Verify look for endpoints that need a probe.
 func (p *Pool) wakeVerify() { beat.Wake(p.probeRequests) }
 
-// probeEjectedNow makes Verify probe every ejected endpoint at once.
 func (p *Pool) probeEjectedNow() {
 	for _, m := range p.current.Load().members {
 		m.state.makeProbeDue()
@@ -92,7 +91,7 @@ func (v *verifier) round(ctx context.Context) {
 		at := (first + i) % len(s.members)
 		e := s.members[at].state
 		retryAt := time.Duration(e.retryAt.Load())
-		needsProbe := retryAt != 0 || e.probeRequested.Load()
+		needsProbe := retryAt != notEjected || e.probeRequested.Load()
 		if !needsProbe {
 			continue
 		}
@@ -118,25 +117,24 @@ func (v *verifier) round(ctx context.Context) {
 	}
 }
 
-// verify probes one endpoint and records the result.
 func (v *verifier) verify(ctx context.Context, e *endpointState) {
 	began := v.pool.now()
-	ejection := e.ejections.Load()
+	ejectionNumber := e.ejections.Load()
 	e.probeRequested.Store(false)
 	err := ProbeWithin(ctx, verifyTimeout, v.prober, e.addr)
 	switch {
 	case ctx.Err() != nil, IsInconclusive(err): // the result says nothing, so the probe is still needed
 		e.requestProbe()
-	case e.isBusy(err): // The endpoint limits its connection rate, and further probes would only compete with clients.
+	case e.closedBecauseBusy(err): // The endpoint limits its connection rate, and further probes would only compete with clients.
 		e.noteBusy()
 	case isAlive(err):
-		e.probedInSilence(true, v.pool.now()-began)
-		e.probeSucceeded(ejection)
+		e.endAnySilence(v.pool.now() - began) // An endpoint is silent after it has not answered a SYN.
+		e.probeSucceeded(ejectionNumber)
 	default:
-		e.probedInSilence(false, 0)
+		e.prolongAnySilence()
 		e.recordProbe(err)
 		if reason, ejected := e.probeFailed(err, began); ejected {
-			e.pool.notify([]Change{e.change(false, reason)})
+			e.notifyOutOfUse(reason)
 		}
 	}
 }
@@ -152,16 +150,16 @@ func (e *endpointState) requestProbe() {
 	}
 }
 
-// probeSucceeded records a successful probe. ejection is the endpoint's count of ejections when the probe began.
-func (e *endpointState) probeSucceeded(ejection uint32) {
+// probeSucceeded records a successful probe. ejectionNumber is from when the probe began, so that it cannot end a later ejection.
+func (e *endpointState) probeSucceeded(ejectionNumber uint32) {
 	e.mu.Lock()
 	e.failedProbes = 0
 	e.mu.Unlock()
 	e.recordProbe(nil)
 	e.passedAt.Store(timestamp(e.pool.now()))
-	e.endBackoff(true)
-	if !e.offerTrial() {
-		e.restore(ejection, passedProbe, "a probe succeeded")
+	e.endBackoff(passedProbe)
+	if !e.offerTrial() { // With Options.Trials, the endpoint may have to serve a real request first.
+		e.restore(ejectionNumber, passedProbe, "a probe succeeded")
 	}
 }
 
@@ -186,7 +184,7 @@ func (e *endpointState) probeFailed(err error, began time.Duration) (reason stri
 		e.requestProbe()
 		return "", false
 	}
-	if s.single {
+	if s.singleEndpoint {
 		return "", false
 	}
 	previousRound := began - verifyTimeout // The other endpoints may have been probed then.
@@ -196,9 +194,9 @@ func (e *endpointState) probeFailed(err error, began time.Duration) (reason stri
 		return "", false
 	}
 	e.failedProbes = 0
-	e.lastOutcome = Refused
+	e.lastOutcome = Refused // Even after a timeout. Merely accepting a connection then does not restore the endpoint.
 	e.cause = "probe failed: " + Describe(err)
-	e.unanswered = errors.Is(err, ErrUnanswered)
+	e.lastWasUnanswered = errors.Is(err, ErrUnanswered)
 	e.recentFailures = nil
 	e.eject(began, s.FailTimeout)
 	return e.reason(s, e.pool.now()), true

@@ -26,11 +26,11 @@ func (p *Pool) WantLogin(addrs []string) {
 
 // pickWanted reserves a connection on a wanted endpoint for one of every wantedEvery new clients. For the others it returns nil.
 func (s *snapshot) pickWanted(q query) *endpointState {
-	if len(s.wanted) == 0 || s.hasFixedOrder() || q.isRetry() {
+	if len(s.wantedForLogin) == 0 || s.ignoresLoad() || q.isRetry() {
 		return nil
 	}
 	if isTheirTurn := q.pool.wantedTurns.Add(1)%wantedEvery == 1; !isTheirTurn {
 		return nil
 	}
-	return q.takeAny(s.wanted)
+	return q.takeAny(s.wantedForLogin)
 }
