@@ -17,7 +17,7 @@ func CipherSuites(names ...string) []uint16 {
 	for _, suite := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
 		group := DefaultSuites
 		if slices.Contains(brokenSuites, suite.ID) {
-			group = suite.Name
+			group = suite.Name // Only its own name selects it.
 		} else if suite.Insecure {
 			group = LegacySuites
 		}

@@ -17,11 +17,11 @@ import (
 // against later CRLs and client CAs. Only the client's serial number takes memory for each connection. It is immutable.
 type Chains struct {
 	serial string // The client's serial number, as a DER INTEGER.
-	issuer unique.Handle[issuer]
+	cas    unique.Handle[caChains]
 }
 
-// issuer is the part of [Chains] that the clients of one CA share.
-type issuer struct {
+// caChains is the part of [Chains] that the clients of one CA share.
+type caChains struct {
 	// der is the name of the leaf's issuer, followed by one SEQUENCE per chain with the serial number and issuer name of each CA.
 	der string
 	// keys concatenates the [keyID] of each of these CAs. If the leaf itself is in the CA file, its keyID is used. keys is empty if an
@@ -30,12 +30,12 @@ type issuer struct {
 }
 
 // Issuer identifies the CAs above a client's certificate. It is comparable, and equal for the clients of one CA.
-type Issuer struct{ handle unique.Handle[issuer] }
+type Issuer struct{ handle unique.Handle[caChains] }
 
-// Issuer returns the chains without the client's serial number.
-func (c *Chains) Issuer() Issuer { return Issuer{c.issuer} }
+// Issuer returns the identifier of the client's CAs.
+func (c *Chains) Issuer() Issuer { return Issuer{c.cas} }
 
-// DependsOn reports whether the expiring CA is part of the chains. It is also true if the keys of the chains are unknown.
+// DependsOn reports whether the CA that an [Expiry] describes is one of these CAs. It is also true if their keys are unknown.
 func (i Issuer) DependsOn(ca Expiry) bool {
 	keys := i.handle.Value().keys
 	return keys == "" || strings.Contains(keys, string(ca.key[:]))
@@ -49,7 +49,7 @@ func (c *Chains) Save() *SavedChains {
 	if c == nil {
 		return nil
 	}
-	shared := c.issuer.Value()
+	shared := c.cas.Value()
 	return &SavedChains{[]byte(c.serial), []byte(shared.der), []byte(shared.keys)}
 }
 
@@ -58,17 +58,17 @@ func (s *SavedChains) Restore() *Chains {
 	if s == nil {
 		return nil
 	}
-	return &Chains{string(s.Serial), unique.Make(issuer{string(s.Issuer), string(s.Keys)})}
+	return &Chains{string(s.Serial), unique.Make(caChains{string(s.Issuer), string(s.Keys)})}
 }
 
-// Chains returns the chains of a client after its handshake with the store. They are nil if the client has no certificate. An error means
-// that the client CAs have changed during the handshake.
+// Chains returns the chains of a client whose handshake has used [Store.ServerConfig]. They are nil if the client has no certificate. An
+// error means that the client CAs have changed during the handshake.
 func (s *Store) Chains(cs tls.ConnectionState) (*Chains, error) {
-	rule := s.current.Load().clients
-	if rule == nil || len(cs.PeerCertificates) == 0 {
+	policy := s.current.Load().clientPolicy
+	if policy == nil || len(cs.PeerCertificates) == 0 {
 		return nil, nil
 	}
-	chains, err := rule.verifiedChains(cs)
+	chains, err := policy.verifiedChains(cs)
 	if err != nil {
 		return nil, err
 	}
@@ -96,11 +96,11 @@ func (s *Store) Admits(h Handshake) error {
 	case h.Chains == nil || s.options.ClientAuth == None:
 		return nil
 	}
-	keys := h.Chains.issuer.Value().keys
+	keys := h.Chains.cas.Value().keys
 	for remaining := keys; remaining != ""; { // One CA that is still trusted is enough.
 		var key keyID
 		remaining = remaining[copy(key[:], remaining):]
-		if m.clients.trusts(key) {
+		if m.clientPolicy.trusts(key) {
 			return nil
 		}
 	}
@@ -118,13 +118,13 @@ var (
 	errRemovedCA          = errors.New("the client's CA is no longer in tls.client_ca_file")
 )
 
-// Version returns a number that grows whenever [Store.Admits] may give other results.
+// Version counts the loads of the store's files. It grows whenever [Store.Admits] may give other results.
 func (s *Store) Version() uint64 { return s.loads.Load() }
 
 // Revoked reports whether the CRLs that are now in use would refuse a client with these chains.
 func (s *Store) Revoked(c *Chains) bool {
-	rule := s.current.Load().clients
-	return rule != nil && rule.revoked != nil && rule.revokes(c)
+	policy := s.current.Load().clientPolicy
+	return policy != nil && policy.revoked != nil && policy.revokes(c)
 }
 
 // CRLVersion returns a number that grows whenever [Store.Revoked] may give other results. It is 0 for a store without a CRL.
@@ -135,16 +135,16 @@ func (s *Store) CRLVersion() uint64 {
 	return s.Version()
 }
 
-// verifiedChains returns the verified chains of a client with a certificate. If the rule has its own verifier, cs has no chains after a
+// verifiedChains returns the verified chains of a client with a certificate. If the policy has its own verifier, cs has no chains after a
 // full handshake. The certificate is then verified again to get them.
-func (r *clientRule) verifiedChains(cs tls.ConnectionState) ([][]*x509.Certificate, error) {
+func (r *clientCertPolicy) verifiedChains(cs tls.ConnectionState) ([][]*x509.Certificate, error) {
 	switch {
 	case len(cs.VerifiedChains) > 0:
 		return cs.VerifiedChains, nil
 	case r.verifier == nil:
 		return nil, errors.New("the client's certificate was not verified")
 	}
-	return r.verifier.verify(cs.PeerCertificates, "", time.Now())
+	return r.verifier.verify(cs.PeerCertificates, anyHostName, time.Now())
 }
 
 // encodeChains converts verified chains to [Chains]. There must be at least one chain, and all must begin with the same leaf.
@@ -162,16 +162,16 @@ func encodeChains(chains [][]*x509.Certificate) (*Chains, error) {
 		}
 		saved.Issuer = append(saved.Issuer, encoded...)
 		for _, cert := range chain[min(1, len(chain)-1):] { // The CAs, or the leaf if it is alone.
-			key := keyOf(cert)
+			key := keyIDOf(cert)
 			saved.Keys = append(saved.Keys, key[:]...)
 		}
 	}
 	return saved.Restore(), nil
 }
 
-// revokes reports whether every chain contains a revoked certificate. The rule must have CRLs.
-func (r *clientRule) revokes(c *Chains) bool {
-	serial, chains := decodeInteger([]byte(c.serial)), r.issuers.chainsOf(c.issuer)
+// revokes reports whether every chain contains a revoked certificate. The policy must have CRLs.
+func (r *clientCertPolicy) revokes(c *Chains) bool {
+	serial, chains := decodeInteger([]byte(c.serial)), r.issuers.chainsOf(c.cas)
 	for _, chain := range chains {
 		leaf := chain[0]
 		if leaf.serial = serial; r.revoked.firstRevoked(leaf, chain[1:]) < 0 {
@@ -181,17 +181,17 @@ func (r *clientRule) revokes(c *Chains) bool {
 	return len(chains) > 0
 }
 
-// decodedIssuers caches the results of [issuer.decode], because making names canonical is so slow that checking a million connections
+// decodedIssuers caches the results of [caChains.decode], because making names canonical is so slow that checking a million connections
 // would take seconds.
 type decodedIssuers struct {
 	mu       sync.Mutex
-	byIssuer map[unique.Handle[issuer]][][]certificateID
+	byIssuer map[unique.Handle[caChains]][][]certificateID
 }
 
 // maxDecodedIssuers limits the map, because each device may have a CA of its own.
 const maxDecodedIssuers = 4096
 
-func (d *decodedIssuers) chainsOf(h unique.Handle[issuer]) [][]certificateID {
+func (d *decodedIssuers) chainsOf(h unique.Handle[caChains]) [][]certificateID {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	chains, known := d.byIssuer[h]
@@ -199,17 +199,18 @@ func (d *decodedIssuers) chainsOf(h unique.Handle[issuer]) [][]certificateID {
 		return chains
 	}
 	if d.byIssuer == nil || len(d.byIssuer) >= maxDecodedIssuers {
-		d.byIssuer = make(map[unique.Handle[issuer]][][]certificateID)
+		d.byIssuer = make(map[unique.Handle[caChains]][][]certificateID)
 	}
 	d.byIssuer[h] = h.Value().decode()
 	return d.byIssuer[h]
 }
 
-// decode returns the chains, except those that are a prefix of another chain. Their leaves have no serial number.
-func (i issuer) decode() [][]certificateID {
-	name, lists, _ := readElement([]byte(i.der))
+// decode returns the chains, whose leaves have no serial number. It omits a chain that is a prefix of another, because the shorter chain
+// may end just below a revoked CA.
+func (c caChains) decode() [][]certificateID {
+	name, lists, _ := readElement([]byte(c.der))
 	var chains [][]certificateID
-	keys := i.keys
+	keys := c.keys
 	for _, list := range readElements(lists) {
 		chain := []certificateID{{issuer: string(canonicalName(name.full))}}
 		for parts := readElements(list.body); len(parts) >= 2; parts = parts[2:] {

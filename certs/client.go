@@ -21,7 +21,7 @@ const clientSessions = 256
 type ClientOptions struct {
 	CAFile            string // PEM; empty: the system's CAs
 	CertFile, KeyFile string // PEM; the client certificate, if any
-	ServerName        string // sent and verified instead of the name given to ClientConfig; may be a common name
+	ServerName        string // sent and verified instead of the name given to ClientConfig; may also match the certificate's CN
 
 	// Legacy accepts what OpenSSL accepts and crypto/tls rejects: cipher suites with CBC and SHA-256 or with RSA key exchange, and
 	// certificates that are signed with SHA-1 by a CA of CAFile or have a negative serial number. The latter needs
@@ -41,7 +41,7 @@ type ClientStore struct {
 // clientMaterial is the result of loading all files of a [ClientStore].
 type clientMaterial struct {
 	cas      *authorities // nil: the system's
-	rule     *endpointRule
+	policy   *endpointCertPolicy
 	cert     *tls.Certificate // nil: none
 	sessions tls.ClientSessionCache
 
@@ -81,7 +81,7 @@ func (s *ClientStore) ClientConfig(serverName string) *tls.Config {
 	if s.options.Legacy {
 		config.CipherSuites = CipherSuites(DefaultSuites, LegacySuites)
 	}
-	m.rule.applyTo(config)
+	m.policy.applyTo(config)
 	return config
 }
 
@@ -93,7 +93,7 @@ func (s *ClientStore) clientCertificate(*tls.CertificateRequestInfo) (*tls.Certi
 
 // Run reloads changed files until ctx ends. Then it returns nil. It may be called once. Without Run, the store never changes.
 func (s *ClientStore) Run(ctx context.Context) error {
-	s.run(ctx, nil)
+	s.run(ctx, nil /* afterPoll */)
 	return nil
 }
 
@@ -123,23 +123,24 @@ func (s *ClientStore) pair() KeyPair {
 // load reads all files. It starts an empty session cache, because a resumed session would still use the old certificate.
 func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 	m := &clientMaterial{sessions: tls.NewLRUClientSessionCache(clientSessions)}
+	const noExpiryGrace = 0
 	var err error
 	if s.options.CAFile != "" {
 		if m.cas, err = loadAuthorities(s.options.Files, s.options.CAFile); err != nil {
 			return nil, err
 		}
-		m.caExpiries = CAExpiries(s.options.CAFile, m.cas.certs, 0, true)
+		m.caExpiries = CAExpiries(s.options.CAFile, m.cas.certs, noExpiryGrace, forEndpoints)
 	}
 	if s.options.CertFile != "" || s.options.KeyFile != "" {
 		if m.cert, err = s.pair().loadForHandshakes(log); err != nil {
 			return nil, err
 		}
-		m.chain = newPresentedChain(s.pair(), m.cert, true)
+		m.chain = newPresentedChain(s.pair(), m.cert, forEndpoints)
 		s.warnIfNotForClients(m.cert, log)
 	}
-	m.rule = &endpointRule{legacy: s.options.Legacy, commonName: s.options.ServerName != ""}
-	if (m.rule.legacy || m.rule.commonName) && !fips140.Enabled() {
-		m.rule.verifier = newVerifier(m.cas, x509.ExtKeyUsageServerAuth, m.rule.legacy, 0)
+	m.policy = &endpointCertPolicy{legacy: s.options.Legacy, commonName: s.options.ServerName != ""}
+	if (m.policy.legacy || m.policy.commonName) && !fips140.Enabled() { // mqedge's own verifier does not enforce the FIPS restrictions.
+		m.policy.verifier = newVerifier(m.cas, x509.ExtKeyUsageServerAuth, m.policy.legacy, noExpiryGrace)
 	}
 	return m, nil
 }

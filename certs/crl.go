@@ -44,7 +44,7 @@ func ReadCRLs(name string, cas []*x509.Certificate) ([]CRLStatus, error) {
 // second CA, or nil. The two may be one CA with a new key, whose operator wrongly expects the CRL to apply to both.
 func UncoveredNamesake(lists []CRLStatus, cas []*x509.Certificate) *x509.Certificate {
 	for _, ca := range cas {
-		name, key := ca.Subject.String(), keyOf(ca)
+		name, key := ca.Subject.String(), keyIDOf(ca)
 		if slices.ContainsFunc(lists, func(l CRLStatus) bool { return l.Issuer == name && l.Entries > 0 }) &&
 			!slices.ContainsFunc(lists, func(l CRLStatus) bool { return l.signer == key }) {
 			return ca
@@ -133,7 +133,7 @@ func (r *revocations) addList(list *crl, cas []*x509.Certificate) error {
 	if err := list.checkExtensions(); err != nil {
 		return err
 	}
-	issuer, key := string(canonicalName(signer.RawSubject)), keyOf(signer)
+	issuer, key := string(canonicalName(signer.RawSubject)), keyIDOf(signer)
 	if r.byIssuer[issuer] == nil {
 		r.byIssuer[issuer] = map[keyID]*serials{}
 	}

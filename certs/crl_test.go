@@ -177,7 +177,7 @@ func TestASecondChainWithoutARevokedCAIsEnough(t *testing.T) {
 	list := &serials{byLength: map[int][]byte{}}
 	list.add([]byte{2})
 	list.compact()
-	r := &revocations{byIssuer: map[string]map[keyID]*serials{"old root": {keyOf(root): list}}}
+	r := &revocations{byIssuer: map[string]map[keyID]*serials{"old root": {keyIDOf(root): list}}}
 
 	if r.verify(nil) == nil {
 		t.Error("a certificate that was not verified passes")
@@ -370,7 +370,7 @@ func BenchmarkLoadingAMillionRevocations(b *testing.B) {
 			b.Fatal(err)
 		}
 		held := 0
-		for _, numbers := range r.byIssuer[string(canonicalName(authority.Cert.RawSubject))][keyOf(authority.Cert)].byLength {
+		for _, numbers := range r.byIssuer[string(canonicalName(authority.Cert.RawSubject))][keyIDOf(authority.Cert)].byLength {
 			held += cap(numbers)
 		}
 		b.ReportMetric(float64(held)/n, "held-B/entry")

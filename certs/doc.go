@@ -37,11 +37,11 @@
 // But crypto/tls accepts a ticket without a certificate where a certificate is only requested. It also neither checks revocations nor calls
 // VerifyPeerCertificate for a resumed session.
 //
-// Therefore the ticket keys are bound to the rule for client certificates, which consists of the client_auth mode and the CAs. For example,
+// Therefore the ticket keys are bound to a scope, which consists of the client_auth mode and the client CAs. For example,
 // after an operator has changed the CAs, earlier tickets cannot be decrypted, and their clients do a full handshake. Revocations are
-// checked in VerifyConnection, which every handshake calls. CRLs are not part of the rule, so that a new CRL causes no full handshakes.
+// checked in VerifyConnection, which every handshake calls. CRLs are not part of the scope, so that a new CRL causes no full handshakes.
 //
-// The rule depends only on the configuration and the content of files. So with [Options].TicketKeysFile, all of this also holds between
+// The scope depends only on the configuration and the content of files. So with [Options].TicketKeysFile, all of this also holds between
 // processes. Whoever can read that file can forge a ticket with any client certificate, so the file needs the same protection as the keys
 // of the client CAs.
 //

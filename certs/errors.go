@@ -9,8 +9,8 @@ var ErrRevoked = errors.New("client certificate revoked")
 // ErrNoCertificate is the handshake error of a store for which ACME has issued no certificate yet. The client gets internal_error.
 var ErrNoCertificate = errors.New("there is no certificate yet")
 
-// ErrNoAnswer is the handshake error if an ACME CA validates a name for which this edge has no pending challenge.
+// ErrNoAnswer means that an ACME CA's handshake asks for a challenge that this edge (mqedge instance) does not know.
 var ErrNoAnswer = errors.New("a CA is validating a challenge that this edge does not know: another edge may have ordered the certificate without sharing the challenge")
 
-// ErrOrder is wrapped by the error of [KeyPair.Load] if the key belongs to a later certificate of the chain.
+// ErrOrder means that a chain is sorted wrongly: the key belongs to a certificate other than the first. [KeyPair.Load] wraps it.
 var ErrOrder = errors.New("put the server's or client's own certificate first, followed by the CA certificates")

@@ -17,6 +17,9 @@ const (
 	maxPrivateCAs = 50
 )
 
+// Values for the parameters named upstream.
+const forClients, forEndpoints = false, true
+
 // Expiries lists when the certificates or CRLs of one file expire, the earliest first.
 //
 // Files often contain certificates that nobody needs any more. A certificate is called doubtful if mqedge cannot tell whether it is needed.
@@ -47,7 +50,7 @@ func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, upstr
 	var all Expiries
 	for _, ca := range mergeRenewed(cas) {
 		e := expiryOf(CA, file, ca, upstream)
-		e.key, e.grace = keyOf(ca), grace
+		e.key, e.grace = keyIDOf(ca), grace
 		e.obsoleteAt = e.End().Add(soonPeriod)
 		all = append(all, e)
 	}
@@ -66,7 +69,7 @@ func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, upstr
 func CRLExpiries(file string, lists []CRLStatus, cas []*x509.Certificate, grace time.Duration) Expiries {
 	acceptedUntil := map[keyID]time.Time{}
 	for _, ca := range cas {
-		if key, end := keyOf(ca), ca.NotAfter.Add(grace); end.After(acceptedUntil[key]) {
+		if key, end := keyIDOf(ca), ca.NotAfter.Add(grace); end.After(acceptedUntil[key]) {
 			acceptedUntil[key] = end
 		}
 	}

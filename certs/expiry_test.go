@@ -147,7 +147,7 @@ func TestOnlyTheLatestCRLOfAValidCAIsReported(t *testing.T) {
 	keys := map[string]keyID{}
 	for name, left := range map[string]time.Duration{"updated": day, "stale": day, "gone": -day, "endless": day} {
 		cas = append(cas, testcert.SignCA(t, nil, ending(name, left)).Cert)
-		keys[name] = keyOf(cas[len(cas)-1])
+		keys[name] = keyIDOf(cas[len(cas)-1])
 	}
 	list := func(name string, left time.Duration) CRLStatus {
 		return CRLStatus{Issuer: "CN=" + name, ThisUpdate: now.Add(left - day), NextUpdate: now.Add(left), signer: keys[name]}

@@ -26,7 +26,7 @@ func Explain(err error) error {
 // Remedy returns the advice that [Explain] adds to an error, or "". The advice comes from a small fixed set of texts.
 func Remedy(err error) string {
 	if listed, ok := errors.AsType[*suiteListError](err); ok {
-		return listed.remedy(Remedy(listed.error))
+		return listed.remedy(Remedy(listed.error)) // tls.cipher_suites may change the advice.
 	}
 	if remedy := remedyForCertificates(err); remedy != "" {
 		return remedy

@@ -61,7 +61,7 @@ func FuzzClientCertificate(f *testing.F) {
 func FuzzTicketEntry(f *testing.F) {
 	authority := testcert.NewCA(f)
 	leaf := testcert.Sign(f, authority, x509.Certificate{}, testcert.NewKey(f).Public())
-	s := newCompactTickets(new(tls.Config), &authorities{certs: []*x509.Certificate{authority.Cert}}, new(clientRule), "")
+	s := newCompactTickets(new(tls.Config), &authorities{certs: []*x509.Certificate{authority.Cert}}, new(clientCertPolicy), "")
 	entry := must.Value(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, authority.Cert}}))(f)
 	f.Add(entry[len(clientEntry):])
 	testfuzz.Fuzz(f, func(t *testing.T, entry []byte) {

@@ -11,8 +11,8 @@ import (
 // means that the key is unknown. That happens if the certificate was rebuilt from a session ticket, or passed on by an older mqedge.
 type keyID [16]byte
 
-func keyOf(cert *x509.Certificate) keyID {
-	if bytes.Equal(cert.RawSubjectPublicKeyInfo, noKey) {
+func keyIDOf(cert *x509.Certificate) keyID {
+	if bytes.Equal(cert.RawSubjectPublicKeyInfo, placeholderKey) {
 		return keyID{}
 	}
 	sum := sha256.Sum256(slices.Concat(canonicalName(cert.RawSubject), cert.RawSubjectPublicKeyInfo))
@@ -26,7 +26,7 @@ type certificateID struct {
 }
 
 func idOf(cert *x509.Certificate) certificateID {
-	return certificateID{string(canonicalName(cert.RawIssuer)), string(serialBytes(cert.SerialNumber)), keyOf(cert)}
+	return certificateID{string(canonicalName(cert.RawIssuer)), string(serialBytes(cert.SerialNumber)), keyIDOf(cert)}
 }
 
 func idsOf(chains [][]*x509.Certificate) [][]certificateID {
@@ -68,7 +68,7 @@ func (h hierarchy) revokedAtOrAbove(ca *x509.Certificate, r *revocations) *x509.
 	for i := 0; i < len(reached); i++ {
 		cert := reached[i]
 		id, issuers := idOf(cert), h[cert]
-		revokedBy := func(issuer *x509.Certificate) bool { return r.listed(id, keyOf(issuer)) }
+		revokedBy := func(issuer *x509.Certificate) bool { return r.listed(id, keyIDOf(issuer)) }
 		if inOwnCRL := r.listed(id, id.key); inOwnCRL || slices.ContainsFunc(issuers, revokedBy) {
 			revoked = cert
 			continue

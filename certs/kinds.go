@@ -28,7 +28,8 @@ func (k kind) String() string {
 
 // text returns the file in UTF-8 without byte order marks, of which concatenated files have several.
 func (f file) text() (file, error) {
-	if textfile.UTF16Order(f.data) != nil && bytes.Contains(f.data, []byte(pemBegin)) { // The block would be decoded as text between blocks.
+	// Decoding as UTF-16 would garble a PEM block in UTF-8, which would then be skipped silently.
+	if textfile.UTF16Order(f.data) != nil && bytes.Contains(f.data, []byte(pemBegin)) {
 		return file{}, fmt.Errorf("%s mixes UTF-16 and UTF-8: recreate the file in one encoding", f.name)
 	}
 	f.data = textfile.Decode(f.data)

@@ -40,7 +40,7 @@ type Options struct {
 	//   - cipher suites with CBC and SHA-256 or with RSA key exchange, unless CipherSuites is set
 	//   - client certificates that are signed with SHA-1, or have a negative serial number (needs GODEBUG=x509negativeserial=1)
 	//   - client certificates whose issuer name has another ASN.1 string type than in the CA's certificate
-	//   - client certificates with only a hardware name in a critical subject alternative name
+	//   - client certificates whose critical subject alternative name has only uncommon kinds of names, such as a hardware name
 	Legacy bool
 
 	// NoTickets turns session tickets off, and with them all resumption.

@@ -8,11 +8,11 @@ import (
 )
 
 // errNegativeSerial has the text with which crypto/x509 rejects a negative serial number. The Legacy option accepts such numbers, and needs
-// GODEBUG=x509negativeserial=1 for that. This turns Go's check off for the whole process, so checkSerials repeats it where Legacy is off.
+// GODEBUG=x509negativeserial=1. GODEBUG turns Go's check off for the whole process, so checkSerials repeats it where Legacy is off.
 var errNegativeSerial = errors.New("x509: negative serial number")
 
-// clientRule verifies client certificates beyond what crypto/tls does.
-type clientRule struct {
+// clientCertPolicy verifies client certificates beyond what crypto/tls does.
+type clientCertPolicy struct {
 	legacy   bool           // The Legacy option is set.
 	verifier *verifier      // nil: crypto/tls verifies
 	revoked  *revocations   // nil without a CRL file
@@ -21,10 +21,10 @@ type clientRule struct {
 }
 
 // trusts reports whether a client CA has that key. r may be nil.
-func (r *clientRule) trusts(key keyID) bool { return r != nil && r.keys[key] }
+func (r *clientCertPolicy) trusts(key keyID) bool { return r != nil && r.keys[key] }
 
 // verify implements tls.Config.VerifyConnection, which every handshake calls, including those that resume a session.
-func (r *clientRule) verify(cs tls.ConnectionState) error {
+func (r *clientCertPolicy) verify(cs tls.ConnectionState) error {
 	if len(cs.PeerCertificates) == 0 {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (r *clientRule) verify(cs tls.ConnectionState) error {
 	chainsFromTicket := cs.DidResume && len(chains) > 0 // They were verified when the ticket was issued.
 	if r.verifier != nil && !chainsFromTicket {
 		var err error
-		if chains, err = r.verifier.verify(cs.PeerCertificates, "", time.Now()); err != nil {
+		if chains, err = r.verifier.verify(cs.PeerCertificates, anyHostName, time.Now()); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: cs.PeerCertificates, Err: err}
 		}
 	}
@@ -46,7 +46,7 @@ func (r *clientRule) verify(cs tls.ConnectionState) error {
 }
 
 // grace returns how long certificates are accepted after their expiry.
-func (r *clientRule) grace() time.Duration {
+func (r *clientCertPolicy) grace() time.Duration {
 	if r.verifier == nil {
 		return 0
 	}
@@ -62,15 +62,15 @@ func checkSerials(certs []*x509.Certificate, legacy bool) error {
 	return nil
 }
 
-// endpointRule verifies the certificate of an endpoint.
-type endpointRule struct {
+// endpointCertPolicy verifies the certificate of an endpoint.
+type endpointCertPolicy struct {
 	legacy     bool
 	verifier   *verifier // nil: crypto/tls verifies
 	commonName bool      // accept the common name in place of a subject alternative name
 }
 
-// applyTo installs the rule in the configuration of one connection.
-func (r *endpointRule) applyTo(config *tls.Config) {
+// applyTo installs the policy in the configuration of one connection.
+func (r *endpointCertPolicy) applyTo(config *tls.Config) {
 	name := config.ServerName
 	verifier := r.verifier
 	if name == "" { // Leave InsecureSkipVerify off, so that crypto/tls refuses the missing name.

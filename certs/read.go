@@ -11,7 +11,6 @@ import (
 // maxFileSize is well above the size of a CRL with a million entries (about 40 MiB). It keeps a wrong path from exhausting memory.
 const maxFileSize = 256 << 20
 
-// file is a file with its content. Errors about it begin with its name and end with a remedy.
 type file struct {
 	name string
 	data []byte

@@ -35,8 +35,8 @@ func newReloader[M any](name string, log *slog.Logger, files []string, load func
 	return r, nil
 }
 
-// run polls the files until ctx ends. afterPoll may be nil. It reports invalid files only if a retry fails too, because they may be in the
-// middle of an update: a key is often written after its certificate.
+// run polls the files until ctx ends. It reports invalid files only if a retry fails too, because they may be in the middle of an update: a
+// key is often written after its certificate. afterPoll may be nil.
 func (r *reloader[M]) run(ctx context.Context, afterPoll func(now time.Time)) {
 	r.watcher.Run(ctx, watch.Options{Load: r.reload, Report: r.report, Tick: afterPoll, Settle: true, Interval: r.pollInterval})
 }

@@ -23,20 +23,20 @@ import (
 //
 // If the client's [Identity] is not part of the summary, as with a SAN, a second entry stores it.
 //
-// The cipher suite also moves into the first entry. An earlier version of mqedge then finds no suite in a compact ticket, and does a full
-// handshake. This version still accepts the tickets of earlier versions.
+// Earlier versions of mqedge cannot restore the certificates. To force them into a full handshake, the cipher suite also moves into the
+// first entry. This version still accepts their tickets.
 type compactTickets struct {
 	config   *tls.Config                  // has the ticket keys
 	cas      map[[sha256.Size]byte][]byte // the DER of each client CA, by its hash
-	rule     *clientRule
+	policy   *clientCertPolicy
 	identity Identity
 }
 
 // clientEntry is the prefix of the entry in SessionState.Extra, which may have other entries.
 const clientEntry = "mqedge client "
 
-func newCompactTickets(config *tls.Config, cas *authorities, rule *clientRule, identity Identity) *compactTickets {
-	s := &compactTickets{config, map[[sha256.Size]byte][]byte{}, rule, identity}
+func newCompactTickets(config *tls.Config, cas *authorities, policy *clientCertPolicy, identity Identity) *compactTickets {
+	s := &compactTickets{config, map[[sha256.Size]byte][]byte{}, policy, identity}
 	for _, ca := range cas.certs {
 		s.cas[sha256.Sum256(ca.Raw)] = ca.Raw
 	}
@@ -65,7 +65,7 @@ func (s *compactTickets) shrink(cs tls.ConnectionState, session *tls.SessionStat
 	if len(cs.PeerCertificates) == 0 {
 		return nil
 	}
-	chains, err := s.rule.verifiedChains(cs)
+	chains, err := s.policy.verifiedChains(cs)
 	if err != nil {
 		return nil
 	}
@@ -115,15 +115,15 @@ func (s *compactTickets) encode(suite []byte, chains [][]*x509.Certificate) ([]b
 		b.AddUint16LengthPrefixed(func(b *cryptobyte.Builder) {
 			for _, cert := range chain {
 				hash := sha256.Sum256(cert.Raw)
-				id := hash[:]
+				hashOrSummary := hash[:]
 				if s.cas[hash] == nil {
 					var err error
-					if id, err = summarize(cert); err != nil {
+					if hashOrSummary, err = summarize(cert); err != nil {
 						b.SetError(err)
 						return
 					}
 				}
-				b.AddUint16LengthPrefixed(func(b *cryptobyte.Builder) { b.AddBytes(id) })
+				b.AddUint16LengthPrefixed(func(b *cryptobyte.Builder) { b.AddBytes(hashOrSummary) })
 			}
 		})
 	}
@@ -132,7 +132,7 @@ func (s *compactTickets) encode(suite []byte, chains [][]*x509.Certificate) ([]b
 
 // legacyFlag is 1 with [Options].Legacy. A ticket with the flag does not resume on a listener without it.
 func (s *compactTickets) legacyFlag() uint8 {
-	if s.rule.legacy {
+	if s.policy.legacy {
 		return 1
 	}
 	return 0
@@ -161,7 +161,7 @@ func (s *compactTickets) decode(entry cryptobyte.String, identity []byte, now ti
 			})
 		}
 	}
-	if leaf == nil || s.mayBeRevoked(decoded) {
+	if leaf == nil || s.revocationIsUncertain(decoded) {
 		return nil, nil, false
 	}
 	var b cryptobyte.Builder
@@ -174,35 +174,35 @@ func (s *compactTickets) decode(entry cryptobyte.String, identity []byte, now ti
 	return suite, certs, err == nil
 }
 
-// mayBeRevoked reports whether the chains appear revoked, but contain a placeholder CA, which has no key. The CRL may then belong to
-// another CA with the same name, and only a full handshake can tell.
-func (s *compactTickets) mayBeRevoked(chains [][]*x509.Certificate) bool {
+// revocationIsUncertain reports whether the chains appear revoked, but contain a placeholder CA, which has no key. The CRL may then belong
+// to another CA with the same name, and only a full handshake can tell. [clientCertPolicy.verify] refuses all other revoked chains later.
+func (s *compactTickets) revocationIsUncertain(chains [][]*x509.Certificate) bool {
 	lacksKey := func(chain []*x509.Certificate) bool {
-		return slices.ContainsFunc(chain[1:], func(ca *x509.Certificate) bool { return keyOf(ca) == keyID{} })
+		return slices.ContainsFunc(chain[1:], func(ca *x509.Certificate) bool { return keyIDOf(ca) == keyID{} })
 	}
-	return s.rule.revoked != nil && slices.ContainsFunc(chains, lacksKey) && s.rule.revoked.verify(chains) != nil
+	return s.policy.revoked != nil && slices.ContainsFunc(chains, lacksKey) && s.policy.revoked.verify(chains) != nil
 }
 
 // decodeChain returns the certificates of a chain, or nil if one is unknown or not valid at this time.
 func (s *compactTickets) decodeChain(list cryptobyte.String, identity []byte, now time.Time) []*x509.Certificate {
-	var ids [][]byte
+	var items [][]byte
 	for !list.Empty() {
-		var id cryptobyte.String
-		if !list.ReadUint16LengthPrefixed(&id) {
+		var item cryptobyte.String
+		if !list.ReadUint16LengthPrefixed(&item) {
 			return nil
 		}
-		ids = append(ids, id)
+		items = append(items, item)
 	}
-	chain := make([]*x509.Certificate, len(ids))
+	chain := make([]*x509.Certificate, len(items))
 	var issuer, der []byte
-	for i, id := range slices.Backward(ids) {
-		if len(id) == sha256.Size { // A hash. Every summary is longer.
-			der = s.cas[[sha256.Size]byte(id)]
+	for i, hashOrSummary := range slices.Backward(items) {
+		if len(hashOrSummary) == sha256.Size { // A hash. Every summary is longer.
+			der = s.cas[[sha256.Size]byte(hashOrSummary)]
 		} else {
-			der, _ = fromSummary(id, issuer, identity) // nil if it is malformed
+			der, _ = fromSummary(hashOrSummary, issuer, identity) // nil if it is malformed
 		}
 		cert, err := x509.ParseCertificate(der)
-		if err != nil || now.Before(cert.NotBefore) || now.After(cert.NotAfter.Add(s.rule.grace())) {
+		if err != nil || now.Before(cert.NotBefore) || now.After(cert.NotAfter.Add(s.policy.grace())) {
 			return nil
 		}
 		chain[i], issuer = cert, cert.RawSubject
@@ -241,11 +241,12 @@ func summarize(cert *x509.Certificate) ([]byte, error) {
 	if !ok {
 		return nil, errMalformed
 	}
-	fields := tbs.body // RFC 5280 section 4.1: version, serial number, algorithm, issuer, dates, subject and more
+	fields := tbs.body
 	if first, rest, found := readElement(fields); found && first.tag == tagVersion {
 		fields = rest
 	}
-	var parts [5][]byte
+	const serial, dates, subject = 0, 3, 4 // Positions after the version (RFC 5280 section 4.1).
+	var parts [subject + 1][]byte
 	for i := range parts {
 		var e element
 		if e, fields, ok = readElement(fields); !ok {
@@ -253,7 +254,7 @@ func summarize(cert *x509.Certificate) ([]byte, error) {
 		}
 		parts[i] = e.full
 	}
-	return slices.Concat(parts[0], parts[3], parts[4]), nil
+	return slices.Concat(parts[serial], parts[dates], parts[subject]), nil
 }
 
 // fromSummary returns the DER of a placeholder certificate with this summary and issuer, and without a key or extensions. The client's
@@ -263,7 +264,7 @@ func fromSummary(summary, issuer, identity []byte) ([]byte, error) {
 	if !ok {
 		return nil, errMalformed
 	}
-	tbs, err := sequence(slices.Concat(serial.full, noAlgorithm, issuer, rest, noKey))
+	tbs, err := sequence(slices.Concat(serial.full, noAlgorithm, issuer, rest, placeholderKey))
 	if err != nil {
 		return nil, err
 	}
@@ -276,7 +277,7 @@ func fromSummary(summary, issuer, identity []byte) ([]byte, error) {
 
 // restoredIdentity returns the identity in a placeholder from fromSummary. A client cannot present a placeholder, because it has no key.
 func restoredIdentity(cert *x509.Certificate) (identity string, restored bool) {
-	if !bytes.Equal(cert.RawSubjectPublicKeyInfo, noKey) {
+	if !bytes.Equal(cert.RawSubjectPublicKeyInfo, placeholderKey) {
 		return "", false
 	}
 	return string(cert.Signature), true
@@ -286,7 +287,7 @@ const tagVersion = 0xa0
 
 // Empty DER values for placeholder certificates.
 var (
-	noAlgorithm = []byte{tagSequence, 3, tagOID, 1, 0}
-	noBits      = []byte{0x03, 1, 0}
-	noKey       = slices.Concat([]byte{tagSequence, 8}, noAlgorithm, noBits)
+	noAlgorithm    = []byte{tagSequence, 3, tagOID, 1, 0}
+	noBits         = []byte{0x03, 1, 0}
+	placeholderKey = slices.Concat([]byte{tagSequence, 8}, noAlgorithm, noBits)
 )

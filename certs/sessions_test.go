@@ -131,17 +131,17 @@ func TestASessionEndsWithTheFirstCertificateOfItsChain(t *testing.T) {
 	cas := &authorities{certs: []*x509.Certificate{large.root.Cert}}
 	leaf := pairOf(t, large.device).Leaf
 	for _, grace := range []time.Duration{0, 24 * time.Hour} {
-		rule := &clientRule{verifier: &verifier{grace: grace}}
-		s := newCompactTickets(config, cas, rule, "")
+		policy := &clientCertPolicy{verifier: &verifier{grace: grace}}
+		s := newCompactTickets(config, cas, policy, "")
 		entry := must.Value(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))(t)
 		for after, want := range map[time.Duration]bool{-time.Minute: true, grace - time.Minute: true, grace + time.Minute: false} {
 			if _, _, ok := s.decode(entry[len(clientEntry):], nil, leaf.NotAfter.Add(after)); ok != want {
 				t.Errorf("grace %v, %v after the expiry: valid: %v", grace, after, ok)
 			}
 		}
-		rule.legacy = true
+		policy.legacy = true
 		legacy := must.Value(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))(t)
-		rule.legacy = false
+		policy.legacy = false
 		if _, _, ok := s.decode(legacy[len(clientEntry):], nil, leaf.NotBefore); ok {
 			t.Error("a session with exceptions is valid where there are none")
 		}

@@ -57,7 +57,7 @@ type CRLStatus struct {
 
 // Covers reports whether the list applies to what a CA has issued. A name is not enough, because a CA with a new key often keeps its name.
 func (c CRLStatus) Covers(ca *x509.Certificate) bool {
-	return c.Issuer == ca.Subject.String() && c.signer == keyOf(ca)
+	return c.Issuer == ca.Subject.String() && c.signer == keyIDOf(ca)
 }
 
 func (c CRLStatus) expired(now time.Time) bool {

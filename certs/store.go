@@ -90,7 +90,7 @@ func (s *Store) Status() Status {
 	return status
 }
 
-// Invalid returns an expired or not yet valid certificate from the chains that clients get for a server name, or nil.
+// Invalid returns the dates of an expired or not yet valid certificate in the chains for a server name, or nil.
 func (s *Store) Invalid(serverName string, now time.Time) *Expiry {
 	m := s.current.Load()
 	for _, chain := range m.chains {
@@ -120,7 +120,7 @@ func (s *Store) AsksForCertificate() bool { return s.options.ClientAuth != None 
 // UpdateTicketKeys updates the ticket keys at once. Otherwise only Run updates them.
 func (s *Store) UpdateTicketKeys() { s.refreshTicketKeys(time.Now()) }
 
-// Replace is called on a reload, when s replaces previous, which may be nil. All it does is to warn if a CA has lost its CRL.
+// Replace warns if a CA had a CRL in previous, but has none in s. Call it when a reload replaces previous, which may be nil.
 func (s *Store) Replace(previous *Store) {
 	if previous == nil || s.options.ClientCRLFile == "" {
 		return
@@ -139,9 +139,9 @@ func (s *Store) refreshTicketKeys(now time.Time) {
 // material is the result of loading all files. Only the ticket keys change afterwards.
 type material struct {
 	config                  *tls.Config
-	rsaKeyExchange          *tls.Config // Replaces config for clients that accept only SHA-1 signatures. May be nil.
-	ticketRule              []byte      // The client_auth mode and the CAs. It is mixed into the ticket keys, so a change voids old tickets.
-	clients                 *clientRule // nil without client CAs
+	rsaKeyExchange          *tls.Config       // Replaces config for clients that accept only SHA-1 signatures. May be nil.
+	ticketScope             []byte            // The client_auth mode and the CAs. Mixed into the ticket keys, so a change voids old tickets.
+	clientPolicy            *clientCertPolicy // nil without client CAs
 	tickets                 ticketKeys
 	generation              uint64 // The generation of the ticket keys in config.
 	chains                  []presentedChain
@@ -184,7 +184,7 @@ func (s *Store) load(log *slog.Logger) (*material, error) {
 	if err := m.loadCertificates(s.loadablePairs(o.Certificates), log); err != nil {
 		return nil, err
 	}
-	if err := m.loadClientRule(o); err != nil {
+	if err := m.loadClientPolicy(o); err != nil {
 		return nil, err
 	}
 	if s.reloader != nil { // nothing is in use yet while Open runs
@@ -216,7 +216,7 @@ func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
 			return err
 		}
 		all[i] = cert
-		m.chains = append(m.chains, newPresentedChain(pair, cert, false))
+		m.chains = append(m.chains, newPresentedChain(pair, cert, forClients))
 	}
 	if len(all) == 0 {
 		m.config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, ErrNoCertificate }
@@ -227,9 +227,9 @@ func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
 	return nil
 }
 
-// loadClientRule loads the client CAs and CRLs, and sets up the verification of client certificates and their session tickets.
-func (m *material) loadClientRule(o Options) error {
-	m.ticketRule = []byte{byte(o.ClientAuth)}
+// loadClientPolicy loads the client CAs and CRLs, and sets up the verification of client certificates and their session tickets.
+func (m *material) loadClientPolicy(o Options) error {
+	m.ticketScope = []byte{byte(o.ClientAuth)}
 	if o.ClientCAFile == "" {
 		return nil
 	}
@@ -237,9 +237,9 @@ func (m *material) loadClientRule(o Options) error {
 	if err != nil {
 		return err
 	}
-	rule := &clientRule{legacy: o.Legacy, keys: map[keyID]bool{}}
+	policy := &clientCertPolicy{legacy: o.Legacy, keys: map[keyID]bool{}}
 	for _, ca := range cas.certs {
-		rule.keys[keyOf(ca)] = true
+		policy.keys[keyIDOf(ca)] = true
 	}
 	m.caCount = len(cas.certs)
 	if o.ClientAuth != None {
@@ -247,23 +247,24 @@ func (m *material) loadClientRule(o Options) error {
 			return fmt.Errorf("%s has too many CAs to list in a TLS handshake, and FIPS mode requires listing them: split the CAs over several listeners", o.ClientCAFile)
 		}
 		m.config.ClientCAs = cas.pool
-		m.caExpiries = CAExpiries(o.ClientCAFile, cas.certs, o.ExpiryGrace, false)
-		if last := len(m.caExpiries) - 1; last >= 0 {
-			m.caExpiries[last].required = o.ClientAuth == Require
+		m.caExpiries = CAExpiries(o.ClientCAFile, cas.certs, o.ExpiryGrace, forClients)
+		if lastToExpire := len(m.caExpiries) - 1; lastToExpire >= 0 {
+			m.caExpiries[lastToExpire].required = o.ClientAuth == Require
 		}
-		m.ticketRule = append(m.ticketRule, cas.digest()...)
+		m.ticketScope = append(m.ticketScope, cas.digest()...)
 	}
-	m.clients, m.config.VerifyConnection = rule, rule.verify
+	m.clientPolicy, m.config.VerifyConnection = policy, policy.verify
 	if o.ClientAuth != None && (o.Legacy || o.ExpiryGrace > 0 || cas.needVerifier()) {
-		rule.verifier = newVerifier(cas, x509.ExtKeyUsageClientAuth, o.Legacy, o.ExpiryGrace)
+		// With these settings, crypto/tls only asks for the certificate, and policy.verify checks it.
+		policy.verifier = newVerifier(cas, x509.ExtKeyUsageClientAuth, o.Legacy, o.ExpiryGrace)
 		m.config.ClientAuth = o.ClientAuth.unverifiedMode()
-		m.ticketRule = append(m.ticketRule, "verified by mqedge"...)
+		m.ticketScope = append(m.ticketScope, "verified by mqedge"...)
 		if cas.namesSize() > maxCANamesSize {
 			m.config.ClientCAs = nil // With a verifier, crypto/tls only uses ClientCAs to send their names.
 		}
 	}
 	if o.ClientAuth != None {
-		compact := newCompactTickets(m.config, cas, rule, o.Identity)
+		compact := newCompactTickets(m.config, cas, policy, o.Identity)
 		m.config.WrapSession, m.config.UnwrapSession = compact.wrap, compact.unwrap
 	}
 	if o.ClientCRLFile == "" {
@@ -273,7 +274,7 @@ func (m *material) loadClientRule(o Options) error {
 	if err != nil {
 		return err
 	}
-	rule.revoked = revoked
+	policy.revoked = revoked
 	m.crls = revoked.lists
 	m.crlExpiries = CRLExpiries(o.ClientCRLFile, m.crls, cas.certs, o.ExpiryGrace)
 	return nil
@@ -284,7 +285,7 @@ func (m *material) loadClientRule(o Options) error {
 func (m *material) missingCRL(previous *material) (issuer string, lost bool) {
 	for _, old := range previous.crls {
 		sameIssuer := func(l CRLStatus) bool { return l.signer == old.signer }
-		if old.Entries > 0 && m.clients.trusts(old.signer) && !slices.ContainsFunc(m.crls, sameIssuer) {
+		if old.Entries > 0 && m.clientPolicy.trusts(old.signer) && !slices.ContainsFunc(m.crls, sameIssuer) {
 			return old.Issuer, true
 		}
 	}
@@ -296,7 +297,7 @@ func (m *material) setTicketKeys(keys [][32]byte, generation uint64) {
 		return
 	}
 	m.generation = generation
-	bound := bindKeys(keys, m.ticketRule)
+	bound := bindKeys(keys, m.ticketScope)
 	m.config.SetSessionTicketKeys(bound)
 	if m.rsaKeyExchange != nil {
 		m.rsaKeyExchange.SetSessionTicketKeys(bound)

@@ -14,7 +14,7 @@ const (
 	oldKeys         = 2 // How many previous keys still decrypt tickets.
 )
 
-// Tickets holds the keys that encrypt the session tickets of one listener. Keep one for each listener and pass it to each of its stores.
+// Tickets holds the keys that encrypt the session tickets of one listener. Pass it to each [Store] of that listener, across reloads.
 // Then sessions resume across stores, unless the new store has other rules for client certificates.
 //
 // The newest key encrypts tickets; it and the two before it decrypt them. With the default rotation of 12 hours a ticket is valid for at
@@ -134,12 +134,12 @@ func newKey() (key [32]byte) {
 	return key
 }
 
-// bindKeys derives keys from the rule for client certificates, so that a ticket cannot be decrypted under a different rule.
-func bindKeys(keys [][32]byte, rule []byte) [][32]byte {
+// bindKeys derives keys from a scope (the client_auth mode and the CAs), so that a ticket cannot be decrypted in a different scope.
+func bindKeys(keys [][32]byte, scope []byte) [][32]byte {
 	bound := make([][32]byte, len(keys))
 	for i, key := range keys {
 		mac := hmac.New(sha256.New, key[:])
-		mac.Write(rule)
+		mac.Write(scope)
 		mac.Sum(bound[i][:0])
 	}
 	return bound

@@ -55,8 +55,10 @@ func newVerifier(cas *authorities, usage x509.ExtKeyUsage, sha1 bool, grace time
 	return v
 }
 
+const anyHostName = ""
+
 // verify returns the chains from the leaf to a CA. They may consist of relaxed copies, so use only their serial numbers and canonical
-// names. If name is not empty, the leaf must be valid for that host name.
+// names. The leaf must be valid for name, unless that is anyHostName.
 func (v *verifier) verify(presented []*x509.Certificate, name string, now time.Time) ([][]*x509.Certificate, error) {
 	chains, err := v.chains(presented, v.cas, name, now)
 	if err == nil || v.relaxedCAs == nil {
