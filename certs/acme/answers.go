@@ -26,8 +26,12 @@ type Answers struct {
 	current atomic.Pointer[answerIndex]
 
 	mu      sync.Mutex
-	sources map[string][]Challenge // The key is "peers" for gossip, or "file " and a path in a state directory.
+	sources map[string][]Challenge // By peerSource or fileSource.
 }
+
+const peerSource = "peers" // gossip
+
+func fileSource(path string) string { return "file " + path }
 
 // answerIndex is an immutable index of the challenges of all sources.
 type answerIndex struct {

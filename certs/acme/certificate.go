@@ -24,7 +24,7 @@ type Peers interface {
 	// Claim asks for the exclusive right to order a certificate. ok is false while another edge has it. Claim first passes the other edges'
 	// certificates to [Certificate.Accept]. The right ends with release, or after some minutes.
 	Claim(ctx context.Context, id string) (release func(), ok bool)
-	// Answer sends the other edges all pending challenges of the certificate, so that any edge can respond to the CA.
+	// Answer shares all pending challenges of the certificate, each with its answer, so that any edge can respond to the CA.
 	Answer(id string, challenges []Challenge) error
 	// Series returns the recent orders of the certificate, as any edge has last shared them.
 	Series(id string) Series
@@ -43,7 +43,7 @@ type Certificate struct {
 
 	// These are only used by Run.
 	watcher          *watch.Watcher
-	advice           advice
+	advice           advice    // When the CA suggests renewing.
 	lastSeen         *bundle   // The current certificate at the previous step.
 	failures         int       // Consecutive failed attempts.
 	retryAt          time.Time // The end of the backoff after a failure.
@@ -82,9 +82,9 @@ func (c *Certificate) wake() { beat.Wake(c.wakeup) }
 
 // Run obtains and renews the certificate until ctx ends.
 func (c *Certificate) Run(ctx context.Context) {
-	var following sync.WaitGroup
-	defer following.Wait()
-	following.Go(func() { c.followAnswers(ctx) })
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { c.watchChallengeFile(ctx) })
 	for {
 		pause := max(c.step(ctx), 0)
 		select {
@@ -127,7 +127,7 @@ func (c *Certificate) step(ctx context.Context) time.Duration {
 		return busyInterval
 	}
 	defer releaseClaim()
-	if c.refresh(); c.bundle() != current || time.Now().Before(c.nextOrder(current)) {
+	if c.refresh(); c.bundle() != current || time.Now().Before(c.orderPauseEnd(current)) {
 		return 0 // Another edge has ordered in the meantime.
 	}
 	c.renew(ctx, current)
@@ -141,11 +141,11 @@ func (c *Certificate) schedule(ctx context.Context, current *bundle) time.Time {
 	if current != nil {
 		c.askWhenToRenew(ctx, current)
 		due = renewal(current.leaf, c.advice.window)
-		if cutoff := c.replaceBefore(); current.ordered.Before(cutoff) {
-			due = cutoff
+		if cutoff := c.replacementCutoff(); current.ordered.Before(cutoff) {
+			due = cutoff // An operator has asked for a new certificate.
 		}
 	}
-	now, pauseEnds := time.Now(), c.nextOrder(current)
+	now, pauseEnds := time.Now(), c.orderPauseEnd(current)
 	postponed := now.After(due) && now.After(c.retryAt) && now.Before(pauseEnds)
 	if postponed && !pauseEnds.Equal(c.loggedPauseEnd) {
 		c.loggedPauseEnd = pauseEnds
@@ -180,7 +180,7 @@ func (c *Certificate) renew(ctx context.Context, previous *bundle) {
 		return // the process ends
 	}
 	if earlier := c.Status().Error; errors.Is(err, errTooManyOrders) && earlier != "" {
-		err = errors.New(earlier) // The earlier error names the cause, which acmez drops when it repeats an order.
+		err = errors.New(earlier) // The earlier error names the cause, which the ACME library drops when it repeats an order.
 	}
 	if err != nil {
 		c.recordFailure(explain(err), o.client.retryAfter())
@@ -200,7 +200,7 @@ func (c *Certificate) recordFailure(err error, retryAfter time.Duration) {
 	c.caRetryAt = time.Now().Add(retryAfter)
 	wait := max(jittered(retryDelay(c.failures)), retryAfter)
 	c.retryAt = time.Now().Add(wait)
-	wait = max(wait, time.Until(c.nextOrder(c.bundle())))
+	wait = max(wait, time.Until(c.orderPauseEnd(c.bundle())))
 	c.update(func(s *Status) {
 		s.Failures++
 		s.NextTry, s.Error = time.Now().Add(wait), err.Error()
@@ -272,4 +272,4 @@ func (c *Certificate) bundle() *bundle {
 }
 
 // SetPeerAnswers replaces the challenges received from other edges, for all certificates.
-func (a *Answers) SetPeerAnswers(challenges []Challenge) error { return a.set("peers", challenges) }
+func (a *Answers) SetPeerAnswers(challenges []Challenge) error { return a.set(peerSource, challenges) }

@@ -26,10 +26,11 @@ type Series struct {
 	Count  int       `json:"count"`
 	First  time.Time `json:"first"`
 	Last   time.Time `json:"last"`
-	Failed bool      `json:"failed"` // The last order has not produced a certificate.
+	Failed bool      `json:"failed"` // True from the start of an order until it succeeds.
 }
 
-// pauseAfter returns the pause after a number of orders. The first renewal may follow at once, because a CA can revoke a new certificate.
+// pauseAfter returns the pause after a number of orders. There is none after the first, so that a new certificate that the CA revokes can
+// be replaced at once.
 func pauseAfter(orders int) time.Duration {
 	if orders < 2 {
 		return 0
@@ -39,16 +40,17 @@ func pauseAfter(orders int) time.Duration {
 
 // next returns the earliest time of the next order. expires is when the current certificate expires, or zero without a certificate.
 //
-// operatorWaits means that an operator has asked for the order, for example by a reload. The pause then grows by only a minute with each
-// order.
+// operatorWaits means that an operator has asked for the order, for example by a reload.
 func (s Series) next(expires time.Time, operatorWaits bool) time.Time {
 	pause := pauseAfter(s.Count)
-	operatorPause := min(pause, time.Duration(max(s.Count-2, 1))*time.Minute)
+	linearPause := time.Duration(max(s.Count-2, 1)) * time.Minute // 1 minute after the third order, 2 after the fourth.
+	shortPause := min(pause, linearPause)
 	switch {
 	case operatorWaits:
-		pause = operatorPause
+		pause = shortPause
 	case expires.After(s.Last): // Leave time to renew the certificate before it expires.
-		pause = max(min(pause, expires.Sub(s.Last)/3*2), operatorPause)
+		twoThirdsOfTimeLeft := expires.Sub(s.Last) / 3 * 2
+		pause = max(min(pause, twoThirdsOfTimeLeft), shortPause)
 	}
 	return s.Last.Add(pause)
 }
@@ -58,7 +60,8 @@ func (s Series) withOrder(now time.Time) Series {
 	if now.Sub(s.Last) > 2*max(pauseAfter(s.Count+1), burstTime) {
 		s = Series{First: now}
 	}
-	return Series{Count: min(s.Count+1, len(retryDelays)+1), First: s.First, Last: now, Failed: true}
+	const countOfLongestPause = len(retryDelays) + 1
+	return Series{Count: min(s.Count+1, countOfLongestPause), First: s.First, Last: now, Failed: true}
 }
 
 // series returns the latest series that this process, the state directory or the other edges know.
@@ -69,7 +72,7 @@ func (c *Certificate) series() Series {
 	}
 	var latest Series
 	for _, s := range []Series{c.ownSeries, saved, c.peers.Series(c.id)} {
-		later := s.Last.After(latest.Last) || s.Last.Equal(latest.Last) && !s.Failed // An order is saved as failed until it succeeds.
+		later := s.Last.After(latest.Last) || s.Last.Equal(latest.Last) && !s.Failed
 		if later && time.Until(s.Last) < maxClockAhead {
 			latest = s
 		}
@@ -88,15 +91,16 @@ func (c *Certificate) saveSeries(s Series) error {
 	return writeAtomically(c.options.path(".orders"), data)
 }
 
-// nextOrder returns when the pause after the last order ends. current may be nil.
-func (c *Certificate) nextOrder(current *bundle) time.Time {
+// orderPauseEnd returns when the pause after the last order ends. current may be nil.
+func (c *Certificate) orderPauseEnd(current *bundle) time.Time {
 	s := c.series()
 	var expires time.Time
 	if current != nil {
 		expires = current.leaf.NotAfter
 	}
-	retryRequested, fileDeleted := s.Failed && c.retryRequestedAt.After(s.Last), !s.Failed && current == nil
-	operatorWaits := retryRequested || fileDeleted || c.replaceBefore().After(s.Last)
+	retryRequested := s.Failed && c.retryRequestedAt.After(s.Last)
+	certificateDeleted := !s.Failed && current == nil
+	operatorWaits := retryRequested || certificateDeleted || c.replacementCutoff().After(s.Last) // See [replaceFile].
 	return s.next(expires, operatorWaits)
 }
 

@@ -12,7 +12,7 @@ var errReplacementRejected = errors.New("the CA has rejected an order with the f
 type repeatCounter struct {
 	http.RoundTripper
 	newOrderURL string
-	count       func() error // Called before each repeat. If it fails, the repeat is not sent.
+	countRepeat func() error // Called before each repeat. If it fails, the repeat is not sent.
 	replaces    bool         // The order names the certificate that it replaces (the field "replaces", RFC 9773).
 
 	nextIsRepeat bool
@@ -44,7 +44,7 @@ func (p *repeatCounter) admit() error {
 	case p.replacementRejected():
 		return errReplacementRejected // Repeats would use up the allowed orders, and leave none for an order without "replaces".
 	}
-	return p.count()
+	return p.countRepeat()
 }
 
 // replacementRejected reports whether "replaces" may be why the last order has failed. CAs do not agree on an error for that:

@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
-const maxAnswersFileSize = 1 << 20 // in bytes
+const maxChallengeFileSize = 1 << 20 // in bytes
 
 // lock takes the state directory's lock, which a process needs to order a certificate. ok is false if the lock is already taken. The kernel
 // releases it if the process dies.
@@ -50,17 +50,17 @@ func writeAtomically(file string, data []byte) error {
 	return nil
 }
 
-// followAnswers watches the file of pending ACME challenges until ctx ends. Several edges (mqedge instances) may share a state directory.
+// watchChallengeFile keeps loading the pending ACME challenges until ctx ends. Edges (mqedge instances) may share a state directory.
 // One of them orders the certificate and writes the file, but the CA's validation request may reach any of them.
-func (c *Certificate) followAnswers(ctx context.Context) {
+func (c *Certificate) watchChallengeFile(ctx context.Context) {
 	file := c.options.path(".answers")
-	defer c.answers.set("file "+file, nil)
+	defer c.answers.set(fileSource(file), nil) // Withdraw the file's challenges.
 	load := func() error {
-		challenges, err := readAnswers(file)
+		challenges, err := readChallenges(file)
 		if err != nil {
 			return err
 		}
-		return c.answers.set("file "+file, challenges)
+		return c.answers.set(fileSource(file), challenges)
 	}
 	watcher := watch.New(file)
 	_ = watcher.Refresh(load) // watcher.Run retries and reports a failure.
@@ -69,13 +69,16 @@ func (c *Certificate) followAnswers(ctx context.Context) {
 	}})
 }
 
-// readAnswers returns the challenges in a file. It returns an error only if reading again may help. A missing or invalid file counts as
+// readChallenges returns the challenges in a file. It returns an error only if reading again may help. A missing or invalid file counts as
 // empty, because the order will then fail, which is reported and retried.
-func readAnswers(file string) (challenges []Challenge, err error) {
-	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && info.Size() <= maxAnswersFileSize {
+func readChallenges(file string) (challenges []Challenge, err error) {
+	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && info.Size() <= maxChallengeFileSize {
 		data, err := os.ReadFile(file)
-		if err != nil || json.Unmarshal(data, &challenges) != nil {
+		if err != nil {
 			return nil, err
+		}
+		if json.Unmarshal(data, &challenges) != nil {
+			challenges = nil
 		}
 	}
 	return challenges, nil
