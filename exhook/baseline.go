@@ -5,9 +5,9 @@ import "time"
 // baseline estimates the response time of a provider (hook server) that has no queue of calls. The provider's concurrency [limit] treats
 // any time beyond the baseline as queueing delay. The baseline of hook h is shortest[h] + accepted[h].
 type baseline struct {
-	shortest    [hookSlots]time.Duration // The shortest response time so far; 0 before the first response.
-	accepted    [hookSlots]time.Duration // A lasting slowdown that the limit has accepted as normal; see [limit.acceptDelay].
-	latestDelay time.Duration            // By how much the latest call exceeded the baseline.
+	shortest    [maxHooks]time.Duration // The shortest response time so far; 0 before the first response.
+	accepted    [maxHooks]time.Duration // A lasting slowdown that the limit has accepted as normal; see [limit.acceptDelay].
+	latestDelay time.Duration           // By how much the latest call exceeded the baseline.
 }
 
 // delayOf updates the baseline with a call, and returns by how much the call exceeded it.

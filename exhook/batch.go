@@ -24,7 +24,7 @@ type PassedNotifications struct {
 	AllPending    bool                // A later batch may have more for any client.
 }
 
-// SavedNotification is one of [PassedNotifications].
+// SavedNotification is a notification in a batch.
 type SavedNotification struct {
 	Header       int // index into Headers
 	Message      []byte
@@ -34,9 +34,12 @@ type SavedNotification struct {
 
 // hold says which notifications must not be sent, because of an upgrade.
 type hold struct {
-	all        bool                  // the previous process has not said yet which clients it has notifications of
-	clients    map[balancer.Key]bool // the previous process still has notifications of these clients
-	handedOver bool                  // the next process sends them all
+	// Set in the next process:
+	all     bool                  // The previous process may have notifications for any client.
+	clients map[balancer.Key]bool // It still has some for these clients.
+
+	// Set in the previous process:
+	handedOver bool // The next process sends all notifications.
 }
 
 func (h *hold) applies(client balancer.Key) bool { return h.all || h.handedOver || h.clients[client] }
@@ -44,7 +47,7 @@ func (h *hold) applies(client balancer.Key) bool { return h.all || h.handedOver 
 // maxBatchBytes is the size at which a batch is complete.
 const maxBatchBytes = 4 << 20
 
-// takeBatch implements [Upstream.TakeNotifications].
+// takeBatch removes a batch for the next process, and stops deliveries in this process.
 func (ns *notificationQueue) takeBatch() PassedNotifications {
 	ns.hold.handedOver = true
 	batch := PassedNotifications{AllPending: ns.hold.all}
@@ -66,7 +69,7 @@ func (ns *notificationQueue) takeBatch() PassedNotifications {
 		switch {
 		case q.first == nil:
 			delete(ns.byClient, q.key)
-		case q.first.next == nil:
+		case q.first.next == nil: // Only one notification is left.
 			q.last = q.first
 		}
 	}
@@ -76,13 +79,13 @@ func (ns *notificationQueue) takeBatch() PassedNotifications {
 	return batch
 }
 
-// keepBatch implements [Upstream.KeepNotifications].
-func (ns *notificationQueue) keepBatch(batch PassedNotifications) {
+// returnBatch undoes takeBatch.
+func (ns *notificationQueue) returnBatch(batch PassedNotifications) {
 	ns.hold.handedOver = false
 	ns.merge(batch)
 }
 
-// addBatch implements [Upstream.AddNotifications]. pending has the clients of batch.Pending.
+// addBatch receives a batch in the next process. pending has the clients of batch.Pending.
 func (ns *notificationQueue) addBatch(batch PassedNotifications, pending map[balancer.Key]bool) {
 	ns.hold.all, ns.hold.clients = batch.AllPending, pending
 	ns.merge(batch)
@@ -109,7 +112,8 @@ func (ns *notificationQueue) merge(batch PassedNotifications) {
 		for *at != nil && (*at).acknowledgedAt <= n.acknowledgedAt {
 			at = &(*at).next
 		}
-		if n.queue, n.next, *at = q, *at, n; n.next == nil {
+		n.queue, n.next, *at = q, *at, n
+		if n.next == nil {
 			q.last = n
 		}
 		at = &n.next
@@ -129,7 +133,8 @@ func (q *clientQueue) firstWaiting() **notification {
 func (ns *notificationQueue) rebuildLists() {
 	ns.ready, ns.paused = queueList{}, nil
 	for _, q := range ns.byClient {
-		if q.next = nil; !q.inFlight {
+		q.next = nil
+		if !q.inFlight {
 			ns.paused = append(ns.paused, q)
 		}
 	}

@@ -20,14 +20,14 @@ type dispatcher struct {
 	providers     *providerSet
 	loader        *loader
 	notifications *notificationQueue
-	long          *longCalls
-	turnEnded     func()
+	longCalls     *longCalls
+	afterTurn     func()
 
 	calls           int // in progress
-	waiting         [priorities]callQueue
-	lastShareGroup  priority // The round-robin position of sendShares.
-	longLogins      bool     // A CONNACK waits for several hooks besides authentication; see hasLongLogins.
-	lateLogins      lateLogins
+	waiting         [numPriorities]callQueue
+	lastGroupServed priority   // Priorities take turns for their minimum share of the capacity; see shares.go.
+	multiHookLogins bool       // A CONNACK waits for several hooks besides authentication.
+	lateLogins      lateLogins // The logins whose previous call has expired.
 	freeCalls       []*call
 	endedCalls      []*call // They move to freeCalls in EndTurn.
 	scratch         []byte  // Buffer for the responses of Hooks.OnFailure.
@@ -40,23 +40,23 @@ type call struct {
 	rpc           *grpcrelay.Call
 	method        hook.Method // zero: not a hook
 	attempts      [2]attempt
-	sends         sends
+	sends         sendCounts    // For the retry limits.
 	hedgeAfter    time.Duration // The delay until the call is hedged; 0: never.
 	winnerTook    time.Duration // The duration of the attempt that succeeded.
 	awaitsRecheck bool          // It is queued until a provider has answered OnProviderLoaded again; see recheck.go.
-	exhausted     bool          // It has no retry left, and fails unless the recheck shows that the provider is unreachable.
+	outOfRetries  bool          // It gets its retries back if the recheck shows an outage.
 	hedged        bool          // The call was slow, and has also been sent to a second provider.
 	timedOut      bool          // Hooks.Timeout has expired, before the client's own deadline.
-	won           bool          // one attempt succeeded
+	hasWinner     bool          // One attempt has succeeded.
 	code          codes.Code    // With text, the status of the latest failure. OK if there was none.
 	text          string
 
 	versionCheck versionCheck // Set if the awaited recheck is about the provider's protocol version; see renegotiate.go.
 
-	truncated []byte // The beginning of a request that was too large to keep, or nil.
+	truncatedRequest []byte // The beginning of a request that was too large to keep, or nil.
 
-	mayBeLong bool      // It is not a hook, so it may be a long-lived stream.
-	long      *longCall // Its entry in [Upstream.LongCalls], or nil.
+	mayBeStream bool      // Its method is not a known hook.
+	longEntry   *longCall // Its entry in [Upstream.LongCalls], or nil.
 
 	queued     bool
 	wasQueued  bool // It is queued, or has been.
@@ -65,30 +65,30 @@ type call struct {
 
 // attempt is one forwarding of a call to a provider. A hedged call has two at once.
 type attempt struct {
-	call      *call
-	provider  *provider
-	lease     balancer.Lease
-	sentAs    hook.Version
-	load      int           // The provider's hook calls in flight when it was sent, including itself.
-	sentAfter time.Duration // The age of the call when it was sent. Only set if the call may be hedged.
+	call           *call
+	provider       *provider
+	lease          balancer.Lease
+	sentAs         hook.Version
+	inFlightAtSend int           // The provider's hook calls in flight when it was sent, including itself.
+	sentAfter      time.Duration // The age of the call when it was sent. Only set if the call may be hedged.
 }
 
 // Call implements grpcrelay.Handler.
 func (d *dispatcher) Call(rpc *grpcrelay.Call) {
-	if d.providers.woken {
-		d.sendWaiting(false) // Queued calls go before this new call.
+	if d.providers.retryQueues {
+		d.sendWaiting(untilFull) // Queued calls go before this new call.
 	}
-	d.providers.pacer.RequestTick()
+	d.providers.tickPacer.RequestTick() // An idle upstream ticks slowly.
 	c := d.newCall(rpc)
 	d.calls++
 	if !rpc.Buffered() { // An ordinary gRPC call, whose request is streamed. Without Settings.Hooks, hooks take this path too.
-		c.class, c.priority, c.path = general, priorityGeneral, rpc.Method()
+		c.class, c.priority, c.path = nonHookClass, priorityNonHook, rpc.Method()
 		_, isHook := hook.ParseMethod(c.path)
-		c.mayBeLong = !isHook
+		c.mayBeStream = !isHook
 		if name := d.rules.HashHeader; name != "" {
 			c.key = balancer.KeyOf(rpc.Header().Value(name))
 		}
-		d.send(c)
+		d.dispatch(c)
 		return
 	}
 	c.method, _ = hook.ParseMethod(rpc.Method())
@@ -105,7 +105,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 		rpc.Fail(codes.InvalidArgument, "the request is not a protobuf message")
 		return
 	}
-	c.hook, c.version, c.class = c.method.Hook, d.rules.versionFor(c.method), classOf(c.method.Hook)
+	c.hook, c.version, c.class = c.method.Hook, d.rules.versionFor(c.method), limitClassOf(c.method.Hook)
 	switch c.hook {
 	case hook.ProviderLoaded:
 		d.loader.handleProviderLoaded(rpc, c.method.Version)
@@ -116,7 +116,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	}
 	var added bool
 	if c.node, added = d.nodes.findOrAdd(c.method, fields.Node, rpc.Message()); added {
-		d.loader.loadNode(c.node)
+		d.loader.sendLoadToAll(c.node)
 	}
 	if c.node != nil {
 		d.nodes.hookCalled(c.node, rpc.Source())
@@ -131,11 +131,11 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 		return
 	}
 	c.key, c.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
-	c.priority = d.lateLogins.priorityOf(c.key, c.hook, d.longLogins)
+	c.priority = d.lateLogins.priorityOf(c.key, c.hook, d.multiHookLogins)
 	if d.rules.timeout > 0 {
 		rpc.SetTimer(d.rules.timeout)
 	}
-	d.send(c)
+	d.dispatch(c)
 }
 
 func (d *dispatcher) newCall(rpc *grpcrelay.Call) *call {
@@ -151,29 +151,30 @@ func (d *dispatcher) newCall(rpc *grpcrelay.Call) *call {
 
 const noProvider = "no server is available for this call"
 
-// send forwards the call, queues it, or responds.
-func (d *dispatcher) send(c *call) {
+// dispatch forwards the call, queues it, or responds.
+func (d *dispatcher) dispatch(c *call) {
 	for {
-		p, lease, state := d.providers.pick(&c.requirements, true)
+		p, lease, state := d.providers.pick(&c.requirements, allowUnhealthy)
 		switch {
 		case state == available:
 			if d.forward(c, p, lease) {
 				return
 			}
 		case state == busy:
-			if c.awaitsRecheck = d.recheckTried(c); !d.enqueue(c) {
-				d.fail(c, codes.Unavailable, "too many calls are waiting for a server")
+			c.awaitsRecheck = d.recheckTriedProviders(c)
+			if !d.enqueue(c) {
+				d.failOrFallBack(c, codes.Unavailable, "too many calls are waiting for a server")
 			}
 			return
-		case state == notWanted:
+		case state == notWanted: // No provider wants this hook, or this topic.
 			reply, _ := hook.Neutral(c.hook)
 			c.rpc.Reply([]byte(reply))
 			return
 		case c.code != codes.OK:
-			d.giveUp(c)
+			d.failOrRecheck(c)
 			return
 		default:
-			d.fail(c, codes.Unavailable, noProvider)
+			d.failOrFallBack(c, codes.Unavailable, noProvider)
 			return
 		}
 	}
@@ -186,7 +187,7 @@ func (d *dispatcher) enqueue(c *call) bool {
 		return false
 	}
 	q.push(c)
-	c.rpc.Hold()
+	c.rpc.Hold() // The client must not get a failed attempt's status.
 	return true
 }
 
@@ -197,14 +198,14 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 		a = &c.attempts[1]
 	}
 	p.beginCall(&c.requirements)
-	*a = attempt{call: c, provider: p, lease: lease, sentAs: p.versions.calledAs(c.version), load: p.hookCalls}
+	*a = attempt{call: c, provider: p, lease: lease, sentAs: p.versions.negotiatedFor(c.version), inFlightAtSend: p.hookCallsInFlight}
 	o := grpcrelay.ForwardOptions{Data: a}
-	if c.hook != hook.None && a.sentAs != c.method.Version {
+	if c.isHook() && a.sentAs != c.method.Version {
 		o.Path = hook.Method{Version: a.sentAs, Hook: c.hook}.Path()
 	}
 	if err := c.rpc.Forward(p.conn, o); err != nil {
 		d.providers.endCall(p, &c.requirements)
-		a.lease.Done(balancer.Broken)
+		a.lease.Done(healthUnchanged)
 		*a = attempt{}
 		c.tried = append(c.tried, p.id)
 		if c.code == codes.OK {
@@ -213,7 +214,7 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 		return false
 	}
 	c.sends.counted++
-	if c.mayBeLong {
+	if c.mayBeStream {
 		c.rpc.SetTimer(longAfter)
 	}
 	if !c.hedged && idempotent(c.hook) {
@@ -233,9 +234,9 @@ func (d *dispatcher) setTimer(c *call, after time.Duration) {
 	c.rpc.SetTimer(after)
 }
 
-// allowedTime returns the time from the arrival of a hook call until it expires.
-func (d *dispatcher) allowedTime(c *call) time.Duration {
-	allowed := deliveryTimeout
+// totalTimeout returns the time from the arrival of a hook call until it expires.
+func (d *dispatcher) totalTimeout(c *call) time.Duration {
+	allowed := deliveryTimeout // For a call without a deadline.
 	if left, ok := c.rpc.TimeLeft(); ok {
 		allowed = c.rpc.Took() + left
 	}
@@ -248,8 +249,8 @@ func (d *dispatcher) allowedTime(c *call) time.Duration {
 // TimerExpired implements grpcrelay.Handler. The timer's meaning depends on the call; for most hooks it is Hooks.Timeout or the hedge.
 func (d *dispatcher) TimerExpired(rpc *grpcrelay.Call) {
 	c := rpc.Data.(*call)
-	if c.mayBeLong {
-		d.long.timerExpired(c)
+	if c.mayBeStream {
+		d.longCalls.timerExpired(c)
 		return
 	}
 	if c.hook == hook.ProviderLoaded {
@@ -262,7 +263,8 @@ func (d *dispatcher) TimerExpired(rpc *grpcrelay.Call) {
 		return
 	}
 	if c.hedgeAfter > 0 && !c.hedged && rpc.InFlight() == 1 && !rpc.Answered() {
-		if d.hedge(c); !c.hedged {
+		d.hedge(c)
+		if !c.hedged {
 			d.setTimer(c, hedgeRetry)
 			return
 		}
@@ -276,7 +278,7 @@ func (d *dispatcher) TimerExpired(rpc *grpcrelay.Call) {
 func (d *dispatcher) DeadlineExceeded(rpc *grpcrelay.Call) {
 	c := rpc.Data.(*call)
 	if c.hook == hook.ProviderLoaded {
-		d.loader.answerLoad(rpc, true)
+		d.loader.answerLoad(rpc, atDeadline)
 		return
 	}
 	d.expire(c, "no server answered in time")
@@ -285,10 +287,10 @@ func (d *dispatcher) DeadlineExceeded(rpc *grpcrelay.Call) {
 // expire fails a call whose time is up. If the call was queued because of an outage, the status is UNAVAILABLE.
 func (d *dispatcher) expire(c *call, text string) {
 	if c.queued && d.providers.inOutage(&c.requirements) {
-		d.fail(c, codes.Unavailable, noProvider)
+		d.failOrFallBack(c, codes.Unavailable, noProvider)
 		return
 	}
-	d.fail(c, codes.DeadlineExceeded, text)
+	d.failOrFallBack(c, codes.DeadlineExceeded, text)
 }
 
 // Ended implements grpcrelay.Handler.
@@ -298,10 +300,10 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	if c.queued {
 		d.waiting[c.priority].remove(c)
 	}
-	// An expiry after queueing indicates overload. For hooks, d.fail handles this, because Hooks.OnFailure may turn an expiry into OK.
-	if c.wasQueued && c.hook == hook.None && c.ranOutOfTime(e) {
+	// An expiry after queueing indicates overload. For hooks, failOrFallBack handles this, because a fallback may turn an expiry into OK.
+	if c.wasQueued && !c.isHook() && c.ranOutOfTime(e) {
 		d.waiting[c.priority].switchToNewestFirst()
-		d.stats.expiredOthers.Add(1)
+		d.stats.expiredNonHooks.Add(1)
 	}
 	if c.hook == hook.ProviderLoaded {
 		d.loader.providerLoadedEnded(rpc, e)
@@ -312,8 +314,8 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 
 // EndTurn implements grpcrelay.Handler. After each iteration of the event loop, it sends queued calls and recycles those that have ended.
 func (d *dispatcher) EndTurn() {
-	if d.providers.woken {
-		d.sendWaiting(false)
+	if d.providers.retryQueues {
+		d.sendWaiting(untilFull)
 	}
 	for i, c := range d.endedCalls {
 		*c = call{requirements: requirements{tried: c.tried[:0]}}
@@ -323,7 +325,7 @@ func (d *dispatcher) EndTurn() {
 		d.endedCalls[i] = nil
 	}
 	d.endedCalls = d.endedCalls[:0]
-	d.turnEnded()
+	d.afterTurn()
 }
 
 const maxFreeCalls = 4096

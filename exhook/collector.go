@@ -27,7 +27,7 @@ var (
 		"1 while the queued calls of at least one hook are stuck, because every attempt to deliver them to a hook server fails. mqedge has already acknowledged these calls to EMQX (early_ack).", []string{"upstream"}, nil)
 	limitDesc = prometheus.NewDesc("mqedge_exhook_provider_limit",
 		"The maximum number of concurrent calls that mqedge sends to an overloaded hook server. The value is 0 while the server is not overloaded.", []string{"upstream", "endpoint"}, nil)
-	badCallsDesc = prometheus.NewDesc("mqedge_grpc_refused_total",
+	clientErrorsDesc = prometheus.NewDesc("mqedge_grpc_refused_total",
 		"Errors of gRPC clients, by reason: call (a call exceeds a limit or is not gRPC), stream (a stream violates HTTP/2) or connection (mqedge closed a client's connection because of the client's errors).", []string{"upstream", "reason"}, nil)
 	nodesDesc = prometheus.NewDesc("mqedge_exhook_nodes",
 		"EMQX nodes by the state of their hooks: loaded (in use), unconfirmed (loaded, but not called yet), partial (loaded before all hook servers had registered) or missing.", []string{"upstream", "hooks"}, nil)
@@ -43,7 +43,7 @@ func NewCollector(upstreams func() []*Upstream) prometheus.Collector { return co
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		callsDesc, callSecondsDesc, loadedDesc, fallbacksDesc, earlyQueuedDesc, earlyDroppedDesc, driftDesc, waitingCallsDesc, badCallsDesc, nodesDesc, nodeCallsDesc,
+		callsDesc, callSecondsDesc, loadedDesc, fallbacksDesc, earlyQueuedDesc, earlyDroppedDesc, driftDesc, waitingCallsDesc, clientErrorsDesc, nodesDesc, nodeCallsDesc,
 		queueWaitingDesc, queueOldestDesc, earlyFailingDesc, limitDesc,
 	} {
 		out <- d
@@ -64,8 +64,9 @@ func (u *Upstream) collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstHistogram(callSecondsDesc, m.Count, m.Seconds, m.Buckets, u.name, m.Method, code)
 	}
 	status := u.Status()
-	for reason, n := range map[string]uint64{"call": status.Relay.Refused, "stream": status.Relay.Malformed, "connection": status.Relay.Faults} {
-		out <- prometheus.MustNewConstMetric(badCallsDesc, prometheus.CounterValue, float64(n), u.name, reason)
+	clientErrors := map[string]uint64{"call": status.Relay.Refused, "stream": status.Relay.Malformed, "connection": status.Relay.Faults}
+	for reason, n := range clientErrors {
+		out <- prometheus.MustNewConstMetric(clientErrorsDesc, prometheus.CounterValue, float64(n), u.name, reason)
 	}
 	if !u.hooksAware {
 		return

@@ -16,8 +16,10 @@ import (
 )
 
 // This file keeps one HTTP/2 connection open to each provider (hook server), and reconnects with backoff. Each dial takes a lease from the
-// balancer's pool, and the lease's outcome tells the pool about the provider's health. Despite its name, balancer.Broken is the neutral
-// outcome: it ends a lease without counting as a failure.
+// balancer's pool, and the lease's outcome tells the pool about the provider's health. A *grpcrelay.Provider is one connection.
+
+// healthUnchanged ends a lease without counting as a success or a failure.
+const healthUnchanged = balancer.Broken
 
 // dialRequest asks [Upstream.Run] to dial a provider, because the event loop must not block.
 type dialRequest struct {
@@ -26,15 +28,15 @@ type dialRequest struct {
 	settings *Settings // The settings at the time of the request.
 }
 
-// maintain dials a provider when its backoff has passed, and drains a connection whose :authority is outdated. It reports whether the
-// provider has a ready connection that remains in use.
-func (s *providerSet) maintain(p *provider, now time.Time) bool {
+// maintainConnection dials a provider when its backoff has passed, and gracefully closes a connection whose :authority is outdated.
+func (s *providerSet) maintainConnection(p *provider, now time.Time) (usable bool) {
 	s.shortenBackoff(p, now)
 	switch {
 	case p.conn == nil && !now.Before(p.dialAt):
 		s.connect(p)
 	case !p.ready:
-	case p.settings != s.rules.Settings && p.settings.Authority(p.addr) != s.rules.Authority(p.addr):
+		return false
+	case s.authorityChanged(p):
 		p.conn.Drain() // The new :authority may lead to another server, which needs OnProviderLoaded first.
 	default:
 		p.settings = s.rules.Settings
@@ -43,8 +45,13 @@ func (s *providerSet) maintain(p *provider, now time.Time) bool {
 	return false
 }
 
-// drain opens no more connections, and closes each one when its calls have ended.
-func (s *providerSet) drain() {
+func (s *providerSet) authorityChanged(p *provider) bool {
+	reloaded := p.settings != s.rules.Settings
+	return reloaded && p.settings.Authority(p.addr) != s.rules.Authority(p.addr)
+}
+
+// closeGracefully opens no more connections, and closes each one when its calls have ended.
+func (s *providerSet) closeGracefully() {
 	s.stopping = true
 	for _, p := range s.all {
 		if p.conn != nil {
@@ -61,7 +68,7 @@ func (s *providerSet) close() {
 	}
 	for len(s.dials) > 0 { // Run no longer receives them
 		d := <-s.dials
-		d.lease.Done(balancer.Broken)
+		d.lease.Done(healthUnchanged)
 	}
 }
 
@@ -70,12 +77,12 @@ func (s *providerSet) connect(p *provider) {
 	if p.dialling || s.stopping {
 		return
 	}
-	lease, _ := s.pool.Take(p.id) // This fails for a manually drained endpoint, which is dialled all the same.
+	lease, _ := s.pool.Take(p.id) // A manually drained endpoint is dialled too. It gets the zero Lease, which does nothing.
 	select {
 	case s.dials <- dialRequest{p, lease, s.rules.Settings}:
 		p.dialling = true
 	default:
-		lease.Done(balancer.Broken)
+		lease.Done(healthUnchanged)
 	}
 }
 
@@ -89,8 +96,8 @@ func (s *providerSet) shortenBackoff(p *provider, now time.Time) {
 	if p.conn == nil && p.dialAt.After(latest) && !s.replaceable(p) {
 		p.dialAt = latest
 	}
-	for i := range p.loads {
-		if l := &p.loads[i]; l.state == loadFailed && l.retryAt.After(latest) && !s.replaceable(p) {
+	for i := range p.hookLoads {
+		if l := &p.hookLoads[i]; l.state == loadFailed && l.retryAt.After(latest) && !s.replaceable(p) {
 			l.retryAt = latest
 		}
 	}
@@ -99,14 +106,14 @@ func (s *providerSet) shortenBackoff(p *provider, now time.Time) {
 // replaceable reports whether another provider works and takes all the calls that p is known to take.
 func (s *providerSet) replaceable(p *provider) bool {
 	return slices.ContainsFunc(s.all, func(other *provider) bool {
-		hasProblem := func(l load) bool { return l.problem != "" }
-		if other == p || !other.ready || len(other.unimplemented) > 0 || slices.ContainsFunc(other.loads, hasProblem) {
+		hasProblem := func(l outgoingLoad) bool { return l.problem != "" }
+		if other == p || !other.ready || len(other.unimplemented) > 0 || slices.ContainsFunc(other.hookLoads, hasProblem) {
 			return false
 		}
 		for v := hook.V1; v <= hook.V3; v++ {
-			hooksDiffer := p.serves(v) && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec)
-			needsConversion := p.implements(v) && other.versions.isSubstitute(v)
-			if hooksDiffer || needsConversion {
+			hooksDiffer := p.hasRegistered(v) && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec)
+			onlyOtherNeedsConversion := p.speaksNatively(v) && other.versions.isSubstitute(v)
+			if hooksDiffer || onlyOtherNeedsConversion {
 				return false
 			}
 		}
@@ -120,7 +127,7 @@ func (s *providerSet) connectionOpened(d dialRequest, conn *grpcrelay.Provider, 
 	p.dialling = false
 	s.connections[conn] = struct{}{}
 	if p.removed || s.stopping {
-		d.lease.Done(balancer.Broken)
+		d.lease.Done(healthUnchanged)
 		conn.Close()
 		return
 	}
@@ -150,39 +157,40 @@ func (s *providerSet) connectionChanged(p *provider, conn *grpcrelay.Provider) (
 	case p.conn != conn: // An earlier connection, which only finishes its calls.
 	case conn.Ready():
 		if !p.ready {
-			s.connected(p)
+			s.markReady(p)
 			return true
 		}
 	case p.ready || conn.Closed():
-		s.disconnected(p, conn)
+		s.handleDisconnect(p, conn)
 	}
 	return false
 }
 
-func (s *providerSet) connected(p *provider) {
+func (s *providerSet) markReady(p *provider) {
 	p.ready, p.readyChangedAt, p.err = true, time.Now(), nil
 	p.lease.Established(p.dialTime)
-	p.lease.Done(balancer.Broken) // ends the lease; Established has reported the success
+	p.lease.Done(healthUnchanged) // Established has reported the success.
 	if !p.renewing {              // A reconnect after GOAWAY is not logged: nginx sends GOAWAY every 1,000 calls.
 		s.log.add(slog.LevelInfo, "connected to a hook server", "endpoint", p.addr)
 	}
 	p.renewing = false
 }
 
-// disconnected reports the end of a connection to the pool, and reconnects: at once after GOAWAY, and otherwise with backoff.
-func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
+// handleDisconnect reports the end of a connection to the pool, and reconnects: at once after GOAWAY, and otherwise with backoff.
+func (s *providerSet) handleDisconnect(p *provider, conn *grpcrelay.Provider) {
 	lasted, wasReady := time.Since(p.readyChangedAt), p.ready
 	p.conn, p.ready, p.nodesLoaded = nil, false, false
-	clear(p.loads)
+	clear(p.hookLoads)
 	clear(p.unimplemented)
 	err := conn.Err()
-	graceful := !conn.Closed() || errors.Is(err, grpcrelay.ErrGoAway)
+	finishingCalls := !conn.Closed()
+	graceful := finishingCalls || errors.Is(err, grpcrelay.ErrGoAway)
 	if conn.Unresponsive() {
 		graceful, err = false, grpcrelay.ErrUnresponsive
 	}
 	switch {
 	case s.stopping:
-		p.lease.Done(balancer.Broken)
+		p.lease.Done(healthUnchanged)
 		return
 	case !wasReady:
 		p.lease.DoneError(balancer.ConnectFailed, err)
@@ -235,12 +243,13 @@ func (s *providerSet) backOff(p *provider, err error) {
 	p.err = err
 	const first, longest = 100 * time.Millisecond, 5 * time.Second
 	backoff := min(first<<min(p.dialAttempts, 10), longest)
-	if p.dialAttempts == 0 {
+	const warnAtAttempt = 4
+	if p.dialAttempts == 0 { // The first retry is extra quick.
 		backoff /= 2
 	}
 	p.dialAttempts++
 	p.dialAt = time.Now().Add(backoff/2 + rand.N(backoff/2))
-	if p.dialAttempts == 4 {
+	if p.dialAttempts == warnAtAttempt {
 		s.log.add(slog.LevelWarn, "cannot connect to a hook server", "endpoint", p.addr, "reason", fmt.Sprint(err))
 	}
 }

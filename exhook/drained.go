@@ -5,11 +5,11 @@ import "time"
 // syncDrains copies from the balancer's pool which providers (gRPC servers) an operator has drained. It runs whenever a provider is picked,
 // and not only periodically, so that a drain or enable command affects the very next call.
 func (s *providerSet) syncDrains() {
-	changed := s.pool.Changed()
-	if changed == s.poolChanged {
+	signal := s.pool.Changed() // The pool replaces this channel when its endpoints, options or drains change.
+	if signal == s.poolChanged {
 		return
 	}
-	s.poolChanged = changed
+	s.poolChanged = signal
 	for _, p := range s.all {
 		drained := s.pool.Drained(p.id)
 		if p.drained && !drained {
@@ -19,11 +19,11 @@ func (s *providerSet) syncDrains() {
 	}
 }
 
-// enable records the end of a drain. If the provider is not ready, gRPC calls are now queued for a limited time until it is. To keep that
-// wait short, enable cancels the backoffs for dialling the provider and for sending it OnProviderLoaded.
+// enable records the end of a drain. It cancels the backoffs for dialling and for OnProviderLoaded, because calls may now wait for the
+// provider; see mayBeReadySoon.
 func (p *provider) enable(now time.Time) {
 	p.enabledAt, p.dialAt, p.dialAttempts = now, now, 0
-	for i := range p.loads {
-		p.loads[i].retryAt = now
+	for i := range p.hookLoads {
+		p.hookLoads[i].retryAt = now
 	}
 }

@@ -9,11 +9,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// In an upgrade of mqedge, these methods pass an upstream's state and its notifications (early-acknowledged hook calls) from the previous
-// process to the next. They also let the next process wait until its providers (gRPC servers) are ready.
+// In an upgrade of mqedge, these methods pass an upstream's state and notifications from the previous process to the next. A notification
+// is a hook call that mqedge has answered itself, and has yet to deliver to a provider (gRPC server).
 
-// State returns the content of the state file for the next process. It is nil if the upstream does not handle hooks, or
-// if ctx ends first.
+// State encodes the known hooks and EMQX nodes for the next process. It is nil if the upstream does not handle hooks, or if ctx ends first.
 func (u *Upstream) State(ctx context.Context) []byte {
 	if !u.hooksAware {
 		return nil
@@ -39,12 +38,13 @@ func (u *Upstream) TakeNotifications() PassedNotifications {
 	return batch
 }
 
-// KeepNotifications takes back a batch that the next process has not received. The upstream sends its notifications itself again.
+// KeepNotifications undoes TakeNotifications for a batch that the next process has not received. The upstream resumes its deliveries.
 func (u *Upstream) KeepNotifications(batch PassedNotifications) {
-	u.do(func() { u.notifications.keepBatch(batch) })
+	u.do(func() { u.notifications.returnBatch(batch) })
 }
 
-// AddNotifications adds a batch of the previous process. An empty batch ends [Options].HoldNotifications for all clients.
+// AddNotifications adds a batch from the previous process. Deliveries are held back only for the MQTT clients that the batch marks as
+// pending, because more may follow for them.
 func (u *Upstream) AddNotifications(batch PassedNotifications) {
 	pending := make(map[balancer.Key]bool, len(batch.Pending))
 	for _, client := range batch.Pending {
@@ -53,12 +53,11 @@ func (u *Upstream) AddNotifications(batch PassedNotifications) {
 	u.do(func() { u.notifications.addBatch(batch, pending) })
 }
 
-// NodesOf returns the EMQX nodes that were just sent their list of hooks on this connection, and have not called a hook since. If such a
-// node closes the connection, it has probably not received the list. The next process needs these nodes to detect that. NodesOf must be
-// called in the event loop.
-func (u *Upstream) NodesOf(client *grpcrelay.Client) (nodes []hook.Loaded) {
+// NodesOf returns the unconfirmed EMQX nodes of a connection: they were just sent their list of hooks, and have called none yet. The next
+// process must keep watching them, because a close now suggests that the list came too late. Call NodesOf in the event loop.
+func (u *Upstream) NodesOf(conn *grpcrelay.Client) (nodes []hook.Loaded) {
 	for _, n := range u.nodes.all {
-		if n.loadConn == client {
+		if n.loadConn == conn {
 			nodes = append(nodes, n.saved())
 		}
 	}
@@ -66,14 +65,14 @@ func (u *Upstream) NodesOf(client *grpcrelay.Client) (nodes []hook.Loaded) {
 }
 
 // AdoptNodes restores the result of NodesOf in the next process. It must be called in the event loop.
-func (u *Upstream) AdoptNodes(client *grpcrelay.Client, nodes []hook.Loaded) {
+func (u *Upstream) AdoptNodes(conn *grpcrelay.Client, nodes []hook.Loaded) {
 	if !u.hooksAware {
 		return
 	}
 	for _, saved := range nodes {
 		u.loader.restoreNode(saved) // it may have loaded its hooks during the upgrade
-		if n := u.nodes.byName[saved.Version][saved.Broker.Node]; n != nil && n.hooks == HooksUnconfirmed {
-			n.loadConn = client
+		if n := u.nodes.byName[saved.Version][saved.Broker.Node]; n != nil && n.hookState == HooksUnconfirmed {
+			n.loadConn = conn
 		}
 	}
 }

@@ -33,14 +33,16 @@ func (d *dispatcher) hedge(c *call) {
 	if first.call == nil {
 		first = &c.attempts[1]
 	}
-	sentAt := time.Now().Add(first.sentAfter - c.rpc.Took())
+	atProviderFor := c.rpc.Took() - first.sentAfter
+	sentAt := time.Now().Add(-atProviderFor)
+	clearlyLater := sentAt.Add(c.hedgeAfter / 2)
 	tried := len(c.tried) // The unsuitable providers are added to c.tried temporarily, so that pick skips them.
 	for _, p := range d.providers.all {
-		if p == first.provider || !p.wouldHaveAnswered(c.hook, time.Since(sentAt)) || !p.takesHedge(sentAt.Add(c.hedgeAfter/2)) {
+		if p == first.provider || !p.wouldHaveAnswered(c.hook, time.Since(sentAt)) || !p.takesHedge(clearlyLater) {
 			c.tried = append(c.tried, p.id)
 		}
 	}
-	p, lease, state := d.providers.pick(&c.requirements, false)
+	p, lease, state := d.providers.pick(&c.requirements, healthyOnly)
 	c.tried = c.tried[:tried]
 	if state == available {
 		c.hedged = true
@@ -49,13 +51,13 @@ func (d *dispatcher) hedge(c *call) {
 }
 
 // wouldHaveAnswered reports whether the provider's average time for a hook is below two thirds of the time that the call has waited. This
-// prevents hedges for a hook that is slow at all providers. They would double its work, and take capacity from other mqedge processes.
+// prevents hedges for a hook that is slow at all providers. They would double the work of providers that other mqedge processes use too.
 func (p *provider) wouldHaveAnswered(h hook.Hook, waited time.Duration) bool {
-	return p.paces[h].average*3/2 < waited
+	return p.responseTimes[h].average*3/2 < waited
 }
 
 // takesHedge reports whether the provider may get a hedge. An idle provider may. A busy one needs spare capacity, and must have shown that
 // it is faster than the first provider, by answering a call that was sent after the given time.
 func (p *provider) takesHedge(after time.Time) bool {
-	return p.hookCalls == 0 || p.hasSpareCapacity() && p.answeredCallSentAt.After(after)
+	return p.hookCallsInFlight == 0 || p.hasSpareCapacity() && p.answeredCallSentAt.After(after)
 }

@@ -31,13 +31,14 @@ func (s *stats) hooks(providers []ProviderStatus) []HookStatus {
 			byName[name] = status
 		}
 	}
-	for h := range hook.Hook(hookSlots) {
+	for h := range hook.Hook(maxHooks) {
 		name := h.String()
 		if h == hook.None {
 			name = "other"
 		}
 		status := byName[name]
-		status.Fallbacks, status.EarlyQueued, status.EarlyDropped = s.fallbacks[h].Load(), s.earlyQueued[h].Load(), s.earlyDropped[h].Load()
+		status.Fallbacks = s.fallbacks[h].Load()
+		status.EarlyQueued, status.EarlyDropped = s.notificationsQueued[h].Load(), s.notificationsDropped[h].Load()
 		for code := range s.calls[h] {
 			if calls := s.calls[h][code].Load(); calls != nil {
 				c := calls.read(name, codes.Code(code))
@@ -83,7 +84,7 @@ type OtherCalls struct {
 }
 
 func (s *Status) OtherCalls() OtherCalls {
-	counts := OtherCalls{Expired: s.expiredOthers}
+	counts := OtherCalls{Expired: s.expiredNonHooks}
 	for _, h := range s.Hooks {
 		if h.Name == "other" {
 			counts.Ended = h.Calls

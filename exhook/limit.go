@@ -12,8 +12,8 @@ import (
 // Finished calls are measured in batches, called rounds. A call's delay is its time beyond the [baseline], the provider's normal response
 // time. One slow call proves nothing, but a queue delays every call. So the smallest delay in a [round] counts as the queueing time.
 //
-// Queueing time grows with the load. From that, the limit computes the load at which the queue would be short. It does not aim for an
-// empty queue, because the provider's workers would then be idle.
+// A round with more queueing time than tolerated is congested. The limit then computes the load at which the queue would be short, by
+// Little's law: load = throughput × response time. It does not aim for an empty queue, because the provider's workers would then be idle.
 //
 // A delay can be harmless, so the limit is enforced only once calls expire. Until then, no call for which EMQX waits is held back.
 type limit struct {
@@ -25,7 +25,7 @@ type limit struct {
 	reducedAt time.Time // When an enforced limit was last reduced.
 
 	base     baseline
-	spread   time.Duration // The moving average of measurement.spread, because the calls of one round may be alike by chance.
+	spread   time.Duration // How much response times vary. It is averaged over rounds, because one round's calls may be alike by chance.
 	round    round
 	previous measurement // The round before.
 	onset    measurement // The round with which the present congestion began, or zero if there is none.
@@ -49,7 +49,7 @@ type sample struct {
 	hook    hook.Hook
 	load    int // The hook calls in flight when it was sent, including itself.
 	took    time.Duration
-	allowed time.Duration // The call's total time from arrival to expiry.
+	timeout time.Duration // The call's total time from arrival to expiry.
 	expired bool
 }
 
@@ -92,16 +92,17 @@ func (l *limit) adjust(now time.Time, m measurement) {
 // congested reports whether the latest round has found a queue.
 func (l *limit) congested() bool { return l.onset.load > 0 }
 
-// delayed reports whether the latest round or the latest call shows queueing.
-func (l *limit) delayed() bool { return l.congested() || l.base.latestDelay > toleratedDelay }
+func (l *limit) showsQueueing() bool { return l.congested() || l.base.latestDelay > toleratedDelay }
 
-// showsOverload reports whether a queue has made most calls expire. A mere pause of the provider does that too, but needs no limit. So the
-// congestion must have begun before calls expired, or must have lasted longer than one call takes.
+// showsOverload reports whether a queue has made most calls expire. A mere pause of the provider does that too, but suddenly and briefly,
+// and needs no limit.
 func (l *limit) showsOverload(m measurement) bool {
 	if !m.mostExpired || !l.congested() {
 		return false
 	}
-	return !l.onset.mostExpired || m.began.Sub(l.onset.began) > m.took
+	beganGradually := !l.onset.mostExpired
+	outlastsOneCall := m.began.Sub(l.onset.began) > m.took
+	return beganGradually || outlastsOneCall
 }
 
 // grow raises the limit after a round without a queue. After congestion, it restores the earlier throughput in one step.
@@ -151,7 +152,9 @@ func (l *limit) throughputFell(m measurement) bool {
 // acceptDelay adds an inherent delay to the baseline and raises the limit again, because holding calls back would not shorten that delay.
 func (l *limit) acceptDelay(m measurement) {
 	l.base.accept(m.delay)
-	l.size = max(l.size, int(min(l.onset.loadFor(m.took), l.onset.load)*minGrowth)+1)
+	loadForOnsetThroughput := l.onset.loadFor(m.took)
+	restored := min(loadForOnsetThroughput, l.onset.load)
+	l.size = max(l.size, int(restored*minGrowth)+1)
 	l.onset = measurement{}
 }
 

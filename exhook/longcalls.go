@@ -26,7 +26,7 @@ const (
 
 // LongCalls returns the calls that have been at their provider for more than a second, such as streams. Closing one ends it with the
 // status UNAVAILABLE. EMQX's hook calls are never listed, because EMQX would act on the failure. LongCalls is safe for concurrent use.
-func (u *Upstream) LongCalls() iter.Seq[served.Conn] { return slices.Values(u.long.snapshot()) }
+func (u *Upstream) LongCalls() iter.Seq[served.Conn] { return slices.Values(u.longCalls.snapshot()) }
 
 // longCalls lists the calls that may be streams. It is shared between the loop and the callers of LongCalls.
 type longCalls struct {
@@ -37,7 +37,7 @@ type longCalls struct {
 	all map[served.Conn]struct{}
 }
 
-// longCall presents a long call at one provider as a [served.Conn].
+// longCall implements [served.Conn] for a long call at one provider.
 type longCall struct {
 	served.Immovable
 	list     *longCalls
@@ -88,24 +88,25 @@ func (s *longCalls) snapshot() []served.Conn {
 // timerExpired handles the timer of a call that is not a hook. The timer first fires after longAfter, and the call is listed. If Close has
 // set the timer again, the call is aborted.
 func (s *longCalls) timerExpired(c *call) {
-	switch p := c.attempts[0].provider; {
-	case c.long != nil:
+	p := c.attempts[0].provider // Only hooks can have two attempts at once.
+	switch {
+	case c.longEntry != nil:
 		c.rpc.Abort(codes.Unavailable, "mqedge: the endpoint is being taken out of service; retry the call")
 	case p != nil:
-		c.long = &longCall{list: s, endpoint: p.addr, since: time.Now().Add(-c.rpc.Took()), call: c}
+		c.longEntry = &longCall{list: s, endpoint: p.addr, since: time.Now().Add(-c.rpc.Took()), call: c}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.all[c.long] = struct{}{}
+		s.all[c.longEntry] = struct{}{}
 	}
 }
 
 // unlist removes a call from the list, if it is there, when its attempt at a provider has ended.
 func (s *longCalls) unlist(c *call) {
-	l := c.long
+	l := c.longEntry
 	if l == nil {
 		return
 	}
-	c.long, l.call = nil, nil
+	c.longEntry, l.call = nil, nil
 	l.closing.Store(true)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -28,11 +28,11 @@ const codeSlots = int(codes.Unauthenticated) + 1
 
 // stats has the counters of an upstream, mostly by hook. Any goroutine may read them.
 type stats struct {
-	calls         [hookSlots][codeSlots]atomic.Pointer[series]
-	expiredOthers atomic.Uint64            // Calls other than hooks that timed out after they had been queued.
-	fallbacks     [hookSlots]atomic.Uint64 // Calls that got the fallback response.
-	earlyQueued   [hookSlots]atomic.Uint64 // Notifications that mqedge has acknowledged itself, and queued for a provider.
-	earlyDropped  [hookSlots]atomic.Uint64 // Notifications that mqedge has acknowledged itself, and dropped.
+	calls                [maxHooks][codeSlots]atomic.Pointer[series]
+	expiredNonHooks      atomic.Uint64           // Calls other than hooks that timed out after they had been queued.
+	fallbacks            [maxHooks]atomic.Uint64 // Calls that got the fallback response.
+	notificationsQueued  [maxHooks]atomic.Uint64 // Notifications that mqedge has acknowledged itself, and queued for a provider.
+	notificationsDropped [maxHooks]atomic.Uint64 // Notifications that mqedge has acknowledged itself, and dropped.
 }
 
 func (s *stats) called(h hook.Hook, e grpcrelay.End) {
@@ -71,8 +71,8 @@ type Stats struct {
 
 // Stats returns the current counts. It is cheap enough for every Prometheus scrape.
 func (u *Upstream) Stats() Stats {
-	s := Stats{Nodes: maps.Clone(u.status.Load().callsByLabel)}
-	for h := range hook.Hook(hookSlots) {
+	s := Stats{Nodes: maps.Clone(u.status.Load().callsByNodeLabel)}
+	for h := range hook.Hook(maxHooks) {
 		method := "other"
 		if h != hook.None {
 			method = hook.Method{Version: hook.V3, Hook: h}.RPC()

@@ -43,7 +43,7 @@ const (
 )
 
 // loadEnded updates a node's state when its OnProviderLoaded ends. Only then is it known whether EMQX can have received the response.
-func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, problem string) {
+func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, failureReason string) {
 	if n.loadCall != rpc {
 		return // the node has sent another one since
 	}
@@ -52,13 +52,13 @@ func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, 
 	case e.Cancelled:
 		r.setHooksMissing(n, connectionLost)
 	case e.Code != codes.OK:
-		r.setHooksMissing(n, cmp.Or(problem, answeredLate))
+		r.setHooksMissing(n, cmp.Or(failureReason, answeredLate))
 	case len(n.sentHooks) == 0:
 		r.setHooksMissing(n, noHooks)
 	default:
 		r.setHooks(n, HooksUnconfirmed, "")
-		// Watch the connection until the node calls a hook. Old EMQX omits its name only in OnProviderLoaded, so its hook calls count for
-		// another entry, and would never end the watch.
+		// Watch the connection until the node calls a hook. A nameless node (old EMQX) is not watched, because its hook calls cannot be
+		// matched to it.
 		if n.broker.Node != "" {
 			n.loadConn = rpc.Client()
 		}
@@ -69,31 +69,31 @@ func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, 
 func (r *nodeRegistry) hookCalled(n *node, source netip.Addr) {
 	n.calls.Add(1)
 	n.lastCallTick, n.source = r.ticks, source
-	if n.hooks != HooksLoaded && n.unloadedAt.IsZero() {
+	if n.hookState != HooksLoaded && !n.unloaded() {
 		r.setHooks(n, HooksLoaded, "")
 	}
 }
 
-// hooksUnloaded records an OnProviderUnloaded.
-func (r *nodeRegistry) hooksUnloaded(n *node, source netip.Addr) {
+// recordUnload records an OnProviderUnloaded.
+func (r *nodeRegistry) recordUnload(n *node, source netip.Addr) {
 	n.unloadedAt, n.source, n.loadCall = time.Now(), source, nil
-	n.sentHooks = nil // It may load other hooks through another process.
+	n.sentHooks = nil // It may load other hooks through another mqedge process.
 	r.setHooks(n, HooksMissing, unloadedHooks)
 }
 
 func (r *nodeRegistry) setHooksMissing(n *node, problem string) {
-	if n.hooks != HooksMissing || n.problem != problem {
+	if n.hookState != HooksMissing || n.problem != problem {
 		r.log.add(slog.LevelError, "an EMQX node runs without its hooks and may accept every client", "node", n.broker.Node, "reason", problem)
 	}
 	r.setHooks(n, HooksMissing, problem)
 }
 
 func (r *nodeRegistry) setHooks(n *node, state NodeHooks, problem string) {
-	if n.hooks == HooksMissing && state != HooksMissing {
+	if n.hookState == HooksMissing && state != HooksMissing {
 		r.log.add(slog.LevelInfo, "an EMQX node has loaded its hooks", "node", n.broker.Node)
 	}
 	changed := problem != n.problem
-	n.hooks, n.problem, n.observedAt, n.loadConn, n.stopped = state, problem, time.Now(), nil, false
+	n.hookState, n.problem, n.hookStateSeenAt, n.loadConn, n.stopped = state, problem, time.Now(), nil, false
 	if changed {
 		r.hooksChanged = true
 		r.stateChanged()
@@ -104,19 +104,19 @@ func (r *nodeRegistry) setHooks(n *node, state NodeHooks, problem string) {
 func (r *nodeRegistry) tick(now time.Time) {
 	r.ticks++
 	for _, n := range slices.Clone(r.all) {
-		longUnseen := now.Sub(n.observedAt) > forgetMissingAfter && now.Sub(n.seenRunningAt) > forgetMissingAfter
+		longUnseen := now.Sub(n.hookStateSeenAt) > forgetMissingAfter && now.Sub(n.ranWithoutHooksAt) > forgetMissingAfter
 		switch {
-		case n.hooks == HooksLoaded && n.lastCallTick == r.ticks-1:
-			// The node has called a hook since the previous tick. It may have unloaded its hooks through another process, and calls still
-			// arrive for lateCallWindow after that. A call therefore proves only that the node had its hooks lateCallWindow ago.
-			if proven := now.Add(-lateCallWindow); proven.After(n.observedAt) {
-				n.observedAt = proven
+		case n.hookState == HooksLoaded && n.lastCallTick == r.ticks-1:
+			// The node has called a hook since the previous tick. It may have unloaded its hooks through another mqedge process, and calls
+			// still arrive for lateCallWindow after an unload. So this proves only that the node had its hooks that long ago.
+			if proven := now.Add(-lateCallWindow); proven.After(n.hookStateSeenAt) {
+				n.hookStateSeenAt = proven
 			}
-		case n.loadConn != nil && now.Sub(n.observedAt) > closeWatchTime:
+		case n.loadConn != nil && now.Sub(n.hookStateSeenAt) > closeWatchTime:
 			n.loadConn = nil
 		case n.loadConn != nil && n.loadConn.ClosedByPeer():
 			r.setHooksMissing(n, answerLost)
-		case n.hooks == HooksMissing && longUnseen && n.loadCall == nil:
+		case n.hookState == HooksMissing && longUnseen && n.loadCall == nil:
 			r.log.add(slog.LevelWarn, "forgetting an EMQX node that has no hooks and has made no call for a day", "node", n.broker.Node)
 			r.drop(n)
 		}
@@ -130,26 +130,28 @@ func (r *nodeRegistry) tick(now time.Time) {
 func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 	n := r.byName[saved.Version][saved.Broker.Node]
 	tooMany := n == nil && len(r.all) >= maxNodes
-	knowsNewer := n != nil && (n.loadCall != nil || !saved.Since.After(n.observedAt))
+	knowsNewer := n != nil && (n.loadCall != nil || !saved.Since.After(n.hookStateSeenAt))
 	if tooMany || knowsNewer {
 		return nil
 	}
 	if n != nil && n.problem == saved.Problem {
-		n.observedAt = saved.Since
+		n.hookStateSeenAt = saved.Since
 		return nil
 	}
 	n = r.add(saved.Version, saved.Broker, saved.Request)
 	switch {
 	case saved.Unloaded:
-		r.hooksUnloaded(n, saved.Source)
+		r.recordUnload(n, saved.Source)
 		n.unloadedAt, n.stopped = saved.Since, saved.Stopped
 	case saved.Problem != "":
 		r.setHooksMissing(n, saved.Problem)
 	default:
 		r.setHooks(n, HooksUnconfirmed, "")
 	}
-	if n.source = saved.Source; !saved.Since.IsZero() || saved.Problem == "" { // older versions did not save the time
-		n.observedAt = saved.Since
+	n.source = saved.Source
+	// Older versions did not save the time. A problem then counts as seen now, and a good state as never seen.
+	if !saved.Since.IsZero() || saved.Problem == "" {
+		n.hookStateSeenAt = saved.Since
 	}
 	if saved.Unloaded {
 		return nil
@@ -157,7 +159,7 @@ func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 	return n
 }
 
-// matching returns the entries, at most one per protocol version, for the node that an observation names.
+// matching returns the nodes that an observation names, at most one per protocol version.
 func (r *nodeRegistry) matching(o Observation) (nodes []*node) {
 	for _, byName := range r.byName {
 		if n := byName[o.Node]; n != nil && n.broker.Cluster == o.Cluster {
@@ -167,33 +169,33 @@ func (r *nodeRegistry) matching(o Observation) (nodes []*node) {
 	return nodes
 }
 
-// matchingWithoutHooks is like matching, but returns only the entries whose hooks are missing.
+// matchingWithoutHooks is like matching, but returns only the nodes whose hooks are missing.
 func (r *nodeRegistry) matchingWithoutHooks(o Observation) []*node {
-	return slices.DeleteFunc(r.matching(o), func(n *node) bool { return n.hooks != HooksMissing })
+	return slices.DeleteFunc(r.matching(o), func(n *node) bool { return n.hookState != HooksMissing })
 }
 
 // forgetGone forgets a node that has stopped or been replaced; see [Upstream.NodeGone].
 func (r *nodeRegistry) forgetGone(o Observation, at time.Time) {
 	for _, n := range r.matching(o) {
-		if at.After(n.observedAt) && n.loadCall == nil {
+		if at.After(n.hookStateSeenAt) && n.loadCall == nil {
 			r.log.add(slog.LevelInfo, "forgetting an EMQX node that has stopped or been replaced", "node", n.broker.Node)
 			r.drop(n)
 		}
 	}
 }
 
-// loadedElsewhere forgets a node without hooks that has since loaded them through another process; see [Upstream.NodeLoadedElsewhere].
+// loadedElsewhere forgets a node without hooks that has since loaded them through another mqedge process.
 func (r *nodeRegistry) loadedElsewhere(o Observation, at time.Time) {
 	for _, n := range r.matchingWithoutHooks(o) {
-		if at.After(n.observedAt) && n.loadCall == nil {
+		if at.After(n.hookStateSeenAt) && n.loadCall == nil {
 			r.log.add(slog.LevelInfo, "an EMQX node has loaded its hooks through another mqedge process", "node", n.broker.Node)
-			r.missedLoad(n.version)
+			r.onLoadElsewhere(n.version)
 			r.drop(n)
 		}
 	}
 }
 
-// setRunning records whether a node without hooks still runs; see [Upstream.NodeRuns].
+// setRunning records whether a node without hooks still runs. A node counts as stopped, and is hidden, only after an unload.
 func (r *nodeRegistry) setRunning(o Observation, runs bool) {
 	for _, n := range r.matchingWithoutHooks(o) {
 		if stopped := !runs && o.Unloaded; stopped != n.stopped {
@@ -201,7 +203,7 @@ func (r *nodeRegistry) setRunning(o Observation, runs bool) {
 			r.stateChanged()
 		}
 		if runs {
-			n.seenRunningAt = time.Now()
+			n.ranWithoutHooksAt = time.Now()
 		}
 	}
 }

@@ -11,52 +11,57 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// node is an EMQX node that calls this upstream, in one version of ExHook. A node loads its hooks by calling OnProviderLoaded, whose
-// response lists the hooks to call, and unloads them with OnProviderUnloaded.
+// node is an EMQX node that calls hook servers through mqedge, in one version of ExHook. A node loads its hooks by calling
+// OnProviderLoaded, whose response lists the hooks to call, and unloads them with OnProviderUnloaded.
 type node struct {
-	version       hook.Version
-	broker        hook.Broker
-	request       []byte     // Its OnProviderLoaded request, or one derived from its other calls.
-	slot          int        // Its index in each provider's per-node state (provider.loads), or -1 once it is dropped.
-	unloadedAt    time.Time  // Zero unless it has unloaded its hooks.
-	lastCallTick  int64      // nodeRegistry.ticks at its latest call.
-	source        netip.Addr // The address that its latest call came from.
-	seenRunningAt time.Time  // when it was last known to run without its hooks
-	stopped       bool       // it has unloaded its hooks, and its endpoints do not respond
+	version           hook.Version
+	broker            hook.Broker
+	request           []byte     // Its OnProviderLoaded request, or one derived from its other calls.
+	slot              int        // Its index in each provider's per-node state (provider.hookLoads), or -1 once it is dropped.
+	unloadedAt        time.Time  // Zero unless it has unloaded its hooks.
+	lastCallTick      int64      // nodeRegistry.ticks at its latest call.
+	source            netip.Addr // The address that its latest call came from.
+	ranWithoutHooksAt time.Time  // When it was last known to run without its hooks.
+	stopped           bool       // it has unloaded its hooks, and its MQTT endpoints do not respond
 
 	answeredAt   time.Time   // zero if this process has not answered its OnProviderLoaded
 	sentHooks    []hook.Spec // The list that it last got, perhaps from an earlier process. Empty if unknown.
 	unregistered []*provider // The providers (hook servers) that had not registered their hooks yet at answeredAt.
 
-	hooks      NodeHooks         // whether the node has loaded its hooks
-	problem    string            // why the hooks are missing
-	observedAt time.Time         // When the state in hooks was last observed; zero if it is only assumed.
-	loadCall   *grpcrelay.Call   // its OnProviderLoaded in progress
-	loadConn   *grpcrelay.Client // The connection that carried the response. An early close suggests that the response came too late.
+	hookState       NodeHooks
+	problem         string            // why the hooks are missing
+	hookStateSeenAt time.Time         // Zero if hookState is only assumed.
+	loadCall        *grpcrelay.Call   // its OnProviderLoaded in progress
+	loadConn        *grpcrelay.Client // The connection that carried the response. An early close suggests that the response came too late.
 
-	addedAt         time.Time // When this process learned of the node.
-	savedObservedAt time.Time // observedAt at the latest save by saveLastCalls.
+	addedAt     time.Time // When this process learned of the node.
+	savedSeenAt time.Time // hookStateSeenAt at the latest save by saveLastCalls.
 
 	calls        atomic.Uint64
 	countedCalls uint64 // The value of calls when nodeLabels last read it for the metrics.
 }
 
+func (n *node) dropped() bool  { return n.slot < 0 }
+func (n *node) unloaded() bool { return !n.unloadedAt.IsZero() }
+
 // nodeRegistry knows the EMQX nodes, and whether they have their hooks. Only the upstream's event loop may use it.
 type nodeRegistry struct {
 	log          *eventLog
 	stateChanged func() // is called when the state file is out of date
-	// resetSlot clears the providers' state for a node.slot. It is called when the node gets a new OnProviderLoaded, or is dropped (freed).
-	resetSlot func(slot int, freed bool)
-	// missedLoad is called when a node turns out to have loaded its hooks through another process.
-	missedLoad func(hook.Version)
+	// resetSlot clears the providers' state for a node.slot. It is called when the node gets a new OnProviderLoaded, or is dropped.
+	resetSlot func(slot int, dropped bool)
+	// onLoadElsewhere is called when a node turns out to have loaded its hooks through another process.
+	onLoadElsewhere func(hook.Version)
 
-	all          []*node // oldest first
-	byName       [hook.V3 + 1]map[string]*node
-	slots        []bool // Which values of node.slot are in use.
+	all          []*node                       // oldest first
+	byName       [hook.V3 + 1]map[string]*node // Indexed by ExHook version.
+	slots        []bool                        // Which values of node.slot are in use.
 	labels       nodeLabels
 	ticks        int64 // How often tick has run. It serves as a coarse clock.
 	hooksChanged bool  // a node has lost or regained its hooks in this turn of the event loop
 }
+
+const nodeDropped, nodeKept = true, false // For resetSlot.
 
 // maxNodes limits the known nodes. Calls from further nodes are forwarded without an OnProviderLoaded before them.
 const maxNodes = 1000
@@ -71,9 +76,9 @@ func (r *nodeRegistry) findOrAdd(m hook.Method, name, request []byte) (n *node, 
 	case n == nil:
 		n = r.addCaller(m, name, request)
 		return n, n != nil
-	case !n.unloadedAt.IsZero() && time.Since(n.unloadedAt) > lateCallWindow:
+	case n.unloaded() && time.Since(n.unloadedAt) > lateCallWindow:
 		// The node calls again after an unload, so it has loaded its hooks through another mqedge process.
-		r.missedLoad(n.version)
+		r.onLoadElsewhere(n.version)
 		return r.add(n.version, n.broker, n.request), true
 	}
 	return n, false
@@ -81,8 +86,8 @@ func (r *nodeRegistry) findOrAdd(m hook.Method, name, request []byte) (n *node, 
 
 // addLoading adds or updates the node that has sent an OnProviderLoaded. At maxNodes, it drops the node that has been silent longest.
 func (r *nodeRegistry) addLoading(rpc *grpcrelay.Call, v hook.Version, b hook.Broker, request []byte) *node {
-	for other, byName := range r.byName { // the node may have been upgraded
-		if old := byName[b.Node]; old != nil && hook.Version(other) != v && old.broker.Cluster == b.Cluster {
+	for version, byName := range r.byName { // the node may have been upgraded
+		if old := byName[b.Node]; old != nil && hook.Version(version) != v && old.broker.Cluster == b.Cluster {
 			r.drop(old)
 		}
 	}
@@ -97,15 +102,16 @@ func (r *nodeRegistry) addLoading(rpc *grpcrelay.Call, v hook.Version, b hook.Br
 	return n
 }
 
-// addCaller adds the unknown node that sent a request. It returns nil if there are too many.
+// addCaller adds the unknown node that sent a request. It returns nil if there are too many, or the name is too long.
 func (r *nodeRegistry) addCaller(m hook.Method, name, request []byte) *node {
 	if len(r.all) >= maxNodes {
 		return nil
 	}
 	b := hook.CallingNode(m, request)
 	if b.Node != string(name) {
-		return nil // the name was too long
+		return nil // CallingNode omits a name that is too long.
 	}
+	// If the request lacks the EMQX release, take it from the nameless entry; see visible.
 	if unnamed := r.byName[m.Version][""]; unnamed != nil && b.Version == "" {
 		b.Version, b.Description = unnamed.broker.Version, unnamed.broker.Description
 	}
@@ -121,7 +127,7 @@ func (r *nodeRegistry) addCaller(m hook.Method, name, request []byte) *node {
 // entry is skipped once a named one exists, unless its hooks are missing.
 func (r *nodeRegistry) visible() []*node {
 	return slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool {
-		return n.stopped || n.broker.Node == "" && n.hooks != HooksMissing && len(r.byName[n.version]) > 1
+		return n.stopped || n.broker.Node == "" && n.hookState != HooksMissing && len(r.byName[n.version]) > 1
 	})
 }
 
@@ -129,7 +135,7 @@ func (r *nodeRegistry) visible() []*node {
 func (r *nodeRegistry) add(v hook.Version, b hook.Broker, request []byte) *node {
 	n := r.byName[v][b.Node]
 	if n == nil {
-		n = &node{version: v, slot: slices.Index(r.slots, false), lastCallTick: r.ticks, hooks: HooksUnconfirmed, addedAt: time.Now()}
+		n = &node{version: v, slot: slices.Index(r.slots, false), lastCallTick: r.ticks, hookState: HooksUnconfirmed, addedAt: time.Now()}
 		if n.slot < 0 {
 			n.slot, r.slots = len(r.slots), append(r.slots, true)
 		}
@@ -137,7 +143,7 @@ func (r *nodeRegistry) add(v hook.Version, b hook.Broker, request []byte) *node 
 		r.all, r.byName[v][b.Node] = append(r.all, n), n
 	}
 	n.broker, n.request, n.unloadedAt = b, request, time.Time{}
-	r.resetSlot(n.slot, false)
+	r.resetSlot(n.slot, nodeKept)
 	return n
 }
 
@@ -145,7 +151,7 @@ func (r *nodeRegistry) drop(n *node) {
 	delete(r.byName[n.version], n.broker.Node)
 	r.all = slices.DeleteFunc(r.all, func(other *node) bool { return other == n })
 	r.slots[n.slot] = false
-	r.resetSlot(n.slot, true)
+	r.resetSlot(n.slot, nodeDropped)
 	n.slot = -1
 	r.stateChanged()
 }
@@ -153,6 +159,6 @@ func (r *nodeRegistry) drop(n *node) {
 func (n *node) saved() hook.Loaded {
 	return hook.Loaded{
 		Version: n.version, Broker: n.broker, Request: n.request, Problem: n.problem,
-		Since: n.observedAt, Source: n.source, Unloaded: !n.unloadedAt.IsZero(), Stopped: n.stopped,
+		Since: n.hookStateSeenAt, Source: n.source, Unloaded: n.unloaded(), Stopped: n.stopped,
 	}
 }

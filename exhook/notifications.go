@@ -28,10 +28,10 @@ type notificationQueue struct {
 	bytes        int
 	memory       budget.Meter // is charged for bytes
 	free         []*notification
-	hold         hold // Which clients' notifications must wait because of an upgrade.
-	outages      outages
-	progressedAt time.Time // when a notification was last delivered, or was added to an empty queue
-	overflowed   bool      // A new notification was dropped, and no capacity has been freed since.
+	hold         hold           // In an upgrade of mqedge, notifications wait while the previous process may have older ones.
+	outages      outageDetector // Detects when all deliveries of a hook fail.
+	progressedAt time.Time      // when a notification was last delivered, or was added to an empty queue
+	overflowed   bool           // A new notification was dropped, and no capacity has been freed since.
 }
 
 // queueList is a linked list of the queues of clients.
@@ -60,18 +60,18 @@ type clientQueue struct {
 
 type notification struct {
 	requirements
-	queue    *clientQueue
-	header   *grpcrelay.Header
-	message  []byte
-	attempts int  // The failed attempts that count towards maxDeliveries.
-	refusals int  // The attempts that a full provider has refused.
-	failed   bool // An attempt of this process has failed, whether or not it has counted.
-	load     int  // The provider's hook calls in flight when it was sent.
-	provider *provider
-	lease    balancer.Lease
-	sentAs   hook.Version
-	done     func(grpcrelay.Response)
-	next     *notification
+	queue          *clientQueue
+	header         *grpcrelay.Header
+	message        []byte
+	attempts       int  // The failed attempts that count towards maxDeliveries.
+	refusals       int  // The attempts that a full provider has refused.
+	failed         bool // An attempt of this process has failed, whether or not it has counted.
+	inFlightAtSend int  // The provider's hook calls in flight when it was sent.
+	provider       *provider
+	lease          balancer.Lease
+	sentAs         hook.Version
+	done           func(grpcrelay.Response)
+	next           *notification
 
 	acknowledgedAt int64 // Unix time in nanoseconds
 }
@@ -94,11 +94,11 @@ func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, messag
 	// While an upgrade holds back all notifications, only the memory limits apply, so that the wait does not cause needless drops.
 	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all
 	if ns.providers.stopping || full || ns.bytes+size > ns.rules.maxNotificationBytes || !ns.chargeBudget(size) {
-		ns.stats.earlyDropped[m.Hook].Add(1)
+		ns.stats.notificationsDropped[m.Hook].Add(1)
 		ns.overflowed = true
 		return
 	}
-	ns.stats.earlyQueued[m.Hook].Add(1)
+	ns.stats.notificationsQueued[m.Hook].Add(1)
 	n := ns.newNotification(header, m, message)
 	n.attempts, n.acknowledgedAt = 0, time.Now().UnixNano()
 	q := ns.queueOf(n.key)
@@ -142,7 +142,7 @@ func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Me
 	}
 	n.header, n.message = header, append(n.message[:0], message...)
 	fields, _ := hook.Scan(m, n.message)
-	n.hook, n.version, n.class, n.priority = m.Hook, ns.rules.versionFor(m), classOf(m.Hook), priorityAcknowledged
+	n.hook, n.version, n.class, n.priority = m.Hook, ns.rules.versionFor(m), limitClassOf(m.Hook), priorityNotification
 	n.failed, n.refusals = false, 0
 	n.key, n.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
 	// An unknown EMQX node is not added. The call may be an old one from the previous process, and the node may have lost its hooks since.
@@ -156,12 +156,13 @@ func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Me
 }
 
 // send sends as many notifications as the providers take. Queues that must wait go to the end, so that a busy provider does not hold up
-// the other queues. With tryAll it tries even if no provider has capacity.
+// the other queues. With tryAll it continues even if no provider has capacity, and so still drops unwanted notifications.
 func (ns *notificationQueue) send(tryAll bool) {
 	var waiting queueList
-	for misses := 0; ns.ready.first != nil && misses < maxMisses && (tryAll || ns.providers.hasCapacity(priorityAcknowledged)); {
+	for misses := 0; ns.ready.first != nil && misses < maxMisses && (tryAll || ns.providers.hasCapacity(priorityNotification)); {
 		q := ns.ready.first
-		if ns.ready.first, q.next = q.next, nil; ns.sendNext(q) {
+		ns.ready.first, q.next = q.next, nil
+		if ns.sendNext(q) {
 			misses = 0
 			continue
 		}
@@ -179,7 +180,7 @@ func (ns *notificationQueue) sendNext(q *clientQueue) bool {
 		return true
 	}
 	n := q.first
-	p, lease, state := ns.providers.pick(&n.requirements, true)
+	p, lease, state := ns.providers.pick(&n.requirements, allowUnhealthy)
 	switch state {
 	case available:
 	case notWanted:
@@ -187,7 +188,7 @@ func (ns *notificationQueue) sendNext(q *clientQueue) bool {
 		return true
 	case busy:
 		return false
-	default:
+	case unavailable:
 		n.tried = n.tried[:0] // No other provider is left, so allow the failed ones again.
 		return false
 	}
@@ -199,14 +200,14 @@ func (ns *notificationQueue) sendTo(q *clientQueue, p *provider, lease balancer.
 	n := q.first
 	n.provider, n.lease, q.inFlight = p, lease, true
 	p.beginCall(&n.requirements)
-	n.load, n.sentAs = p.hookCalls, p.versions.calledAs(n.version)
+	n.inFlightAtSend, n.sentAs = p.hookCallsInFlight, p.versions.negotiatedFor(n.version)
 	err := p.conn.Call(grpcrelay.OwnCall{
 		Header: n.header, Path: hook.Method{Version: n.sentAs, Hook: n.hook}.Path(), Message: n.message, Timeout: deliveryTimeout, Done: n.done,
 	})
 	if err != nil {
 		q.inFlight = false
 		ns.providers.endCall(p, &n.requirements)
-		n.lease.Done(balancer.Broken)
+		n.lease.Done(healthUnchanged)
 		return false
 	}
 	return true
@@ -240,14 +241,14 @@ func (ns *notificationQueue) release(n *notification) {
 func (ns *notificationQueue) dropAll() {
 	for _, q := range ns.byClient {
 		for n := q.first; n != nil; n = n.next {
-			ns.stats.earlyDropped[n.hook].Add(1)
+			ns.stats.notificationsDropped[n.hook].Add(1)
 		}
 	}
 	ns.byClient, ns.ready, ns.paused = make(map[balancer.Key]*clientQueue), queueList{}, nil
 }
 
-// releaseAll is called after dropAll. It returns the notifications' memory to the budget.
-func (ns *notificationQueue) releaseAll() {
+// releaseMemory returns the notifications' memory to the budget, after dropAll.
+func (ns *notificationQueue) releaseMemory() {
 	ns.memory.Add(-ns.bytes)
 	ns.memory.Settle()
 	ns.bytes = 0

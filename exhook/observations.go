@@ -10,17 +10,17 @@ import (
 // Observation says whether an EMQX node has loaded its hooks. A node loads them by calling OnProviderLoaded, whose response lists them.
 // Package hookgate uses observations to keep clients away from nodes without hooks.
 //
-// Missing is never set on a mere suspicion, such as a connection that closed right after that response. A wrongly suspected node would get
-// no clients, so it would call no hook, and nothing would ever correct the mistake.
+// Missing is never set on a mere suspicion, such as a connection that closed right after OnProviderLoaded. A wrongly suspected node would
+// get no clients, so it would call no hook, and nothing would ever correct the mistake.
 type Observation struct {
 	Node, Cluster  string
 	Source         netip.Addr // The address that the node calls from. It is zero if that is unknown.
 	At             time.Time  // When this state was last observed. It is zero if it comes from an older version's state file.
-	LoadedAt       time.Time  // When this process last sent the node its hooks. It is zero if the list was incomplete.
+	LoadedAt       time.Time  // Like Load.At, but zero if that list may lack some hook servers' hooks.
 	Missing        bool       // The node has no hooks.
 	Unloaded       bool       // The hooks are missing because the node has unloaded them, not because loading failed.
 	Stopped        bool       // The node has stopped after unloading its hooks; see [Upstream.NodeRuns].
-	HooksKnown     bool       // The upstream knows which hooks the node should have.
+	HooksKnown     bool       // mqedge knows which hooks the node should have.
 	ChecksClients  bool       // Those hooks include client.authenticate or client.authorize.
 	OnlyAuthorizes bool       // Those hooks include client.authorize, but not client.authenticate.
 
@@ -28,7 +28,7 @@ type Observation struct {
 	CurrentList hook.ListID // The hooks that the node would get if it loaded them here now.
 }
 
-// Load is a response to a node's OnProviderLoaded. Processes share it by gossip, so its format must stay compatible.
+// Load records when a node loaded its hooks, and a hash of their list. It is gossiped, so its format must stay compatible.
 type Load struct {
 	At   time.Time   `json:"at"`
 	List hook.ListID `json:"list"`
@@ -39,12 +39,12 @@ func (u *Upstream) Observations() []Observation { return u.status.Load().observa
 
 // MayCheckClients reports whether the hooks of the upstream include client.authenticate or client.authorize, or are not known yet.
 func (u *Upstream) MayCheckClients() bool {
-	checks := u.status.Load().checks
+	checks := u.status.Load().clientChecks
 	return !checks.known || checks.authenticates || checks.authorizes
 }
 
 // Authenticates reports whether the hooks of the upstream are known to include client.authenticate.
-func (u *Upstream) Authenticates() bool { return u.status.Load().checks.authenticates }
+func (u *Upstream) Authenticates() bool { return u.status.Load().clientChecks.authenticates }
 
 // NodeLoadedElsewhere records that another mqedge process saw a node load or call its hooks at the given time. If that is newer than this
 // upstream's observation, the node no longer counts as Missing.

@@ -31,7 +31,7 @@ type Options struct {
 	Logger *slog.Logger // nil: none
 	// Budget is charged for the memory of calls and queued notifications. Nil: no limit.
 	Budget *budget.Budget
-	// State is what [Upstream.State] of the previous process returned. It replaces the state file. Nil: there is none.
+	// State is what [Upstream.State] of the previous process returned. If it is valid, the state file is not read.
 	State []byte
 	// Observed is called in the loop when [Upstream.Observations] shows that a node has lost or regained its hooks. It may be nil.
 	Observed func()
@@ -48,11 +48,11 @@ type Settings struct {
 	TLS  bool // Dial returns TLS connections; only sets the :scheme of requests
 	// Authority returns the :authority of the calls to an endpoint. Nil: its address.
 	Authority func(addr string) string
-	// Calls has the headers for mqedge's own gRPC calls. With Hooks, Calls.Common and Calls.AddPath also apply to forwarded calls.
+	// Calls has the headers and path prefix that an upstream with Hooks adds to calls. Calls.Own is only for mqedge's own calls.
 	Calls forwarded.Calls
 	// HashHeader names the metadata field (lower case) that the pool hashes on. For hooks, it hashes on the client id instead.
 	HashHeader string
-	// Retries is how many other providers (gRPC servers) a failed call may try. Some resends of unprocessed calls do not count; see [retry].
+	// Retries is how many other providers (gRPC servers) a failed call may try. Some resends do not count; see [decideRetry].
 	Retries int
 	// Hooks enables the handling of ExHook. Nil: all calls are treated alike.
 	Hooks *Hooks
@@ -69,7 +69,7 @@ type Hooks struct {
 	Timeout time.Duration
 	// HedgeAfter is the time after which an authenticate or authorize call is also sent to a second provider. 0: never.
 	HedgeAfter time.Duration
-	// RetryCancelled retries a hook that a stopping provider has cancelled; see [grpcrelay.Outcome].Abandoned.
+	// RetryCancelled retries a hook call that a stopping provider has cancelled; see [grpcrelay.Outcome].Abandoned.
 	RetryCancelled bool
 	// OnFailure is the response when no provider gave one. hook.ParseFallback checks which are allowed.
 	OnFailure map[hook.Hook]hook.Fallback
@@ -77,9 +77,9 @@ type Hooks struct {
 	// EarlyAckQueue is the maximum number of undelivered notifications. Default 65536.
 	EarlyAck      []hook.Hook
 	EarlyAckQueue int
-	// HideTakeovers answers the calls that [hook.ReportsTakeover] matches, without forwarding them.
+	// HideTakeovers does not forward the client.disconnected of a session takeover, which can make a connected device look offline.
 	HideTakeovers bool
-	// CallAs is the protocol version in which providers are called, where hook.Method.In can convert. 0: it is negotiated.
+	// CallAs is the protocol version in which providers are called, if the call can be converted. 0: it is negotiated.
 	CallAs hook.Version
 	// MaxMessage bounds requests and responses, in bytes. Larger ones get the response of OnFailure. Default 4 MiB.
 	MaxMessage int
@@ -90,7 +90,7 @@ type Hooks struct {
 // MAX_CONCURRENT_STREAMS is reserved for authenticate and authorize.
 type Limits struct {
 	// Deciding (authenticate, authorize), Publish (message.publish, message.ingress) and Notifying (the rest) bound the calls in flight
-	// at each provider. Beyond a maximum, calls wait and are reordered by priority. The default is high, 16384, to avoid that.
+	// at each provider. The default is high, 16384, because reaching it reorders calls by priority even if none would expire.
 	Deciding, Publish, Notifying int
 	// Waiting bounds how many calls of each priority may wait for a provider. Default 16384.
 	Waiting int
@@ -140,21 +140,21 @@ type rules struct {
 	timeout              time.Duration
 	hedgeAfter           time.Duration
 	callAs               hook.Version
-	onFailure            [hookSlots]hook.Fallback
-	earlyAck             [hookSlots]bool
+	onFailure            [maxHooks]hook.Fallback
+	earlyAck             [maxHooks]bool
 	hideTakeovers        bool
 	maxNotifications     int
 	maxNotificationBytes int // For all undelivered notifications together.
 	maxMessage           int
-	maxInFlight          [classes]int
+	maxInFlight          [numClasses]int
 	maxWaiting           int
 	configuredHooks      []hook.Spec
 	stateFile            string
 	ownHeader            *grpcrelay.Header // For OnProviderLoaded and OnProviderUnloaded. Each call sets its own path.
 }
 
-// hookSlots is the length of arrays that are indexed by hook.Hook.
-const hookSlots = 32
+// maxHooks is the length of arrays that are indexed by hook.Hook.
+const maxHooks = 32
 
 func newRules(s Settings) *rules {
 	r := &rules{Settings: &s, maxWaiting: Limits{}.withDefaults().Waiting, maxMessage: 4 << 20}
@@ -176,7 +176,7 @@ func newRules(s Settings) *rules {
 		r.maxMessage = h.MaxMessage
 	}
 	r.maxNotificationBytes = max(64<<20, 2*r.maxMessage)
-	r.maxInFlight = [classes]int{deciding: limits.Deciding, publish: limits.Publish, notifying: limits.Notifying}
+	r.maxInFlight = [numClasses]int{authClass: limits.Deciding, publishClass: limits.Publish, otherHookClass: limits.Notifying}
 	for name, f := range h.OnFailure {
 		r.onFailure[name] = f
 	}
@@ -202,31 +202,31 @@ func (r *rules) versionFor(m hook.Method) hook.Version {
 	return m.Version
 }
 
-// loadedAs returns the version in which providers get OnProviderLoaded from a node of version v.
-func (r *rules) loadedAs(v hook.Version) hook.Version {
+// preferredVersion returns the version in which providers are first offered OnProviderLoaded from a node of version v.
+func (r *rules) preferredVersion(v hook.Version) hook.Version {
 	return r.versionFor(hook.Method{Version: v, Hook: hook.ProviderLoaded})
 }
 
-// class is a group of calls that share one maximum in [Limits].
-type class uint8
+// limitClass is a group of calls that share one maximum in [Limits].
+type limitClass uint8
 
 const (
-	deciding class = iota // Unlike hook.Deciding, only authenticate and authorize.
-	publish
-	notifying
-	general // not a hook; has no limit
+	authClass      limitClass = iota // Limits.Deciding
+	publishClass                     // Limits.Publish
+	otherHookClass                   // Limits.Notifying
+	nonHookClass                     // no limit
 
-	classes
+	numClasses
 )
 
-func classOf(h hook.Hook) class {
+func limitClassOf(h hook.Hook) limitClass {
 	switch {
 	case h == hook.None:
-		return general
+		return nonHookClass
 	case h == hook.MessagePublish, h == hook.MessageIngress:
-		return publish
+		return publishClass
 	case h.Class() == hook.Deciding:
-		return deciding
+		return authClass
 	}
-	return notifying
+	return otherHookClass
 }

@@ -8,41 +8,41 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// outages guesses why the delivery of notifications fails. A notification is a hook call that mqedge has already acknowledged to EMQX.
+// outageDetector guesses why the delivery of notifications fails. A notification is a hook call that mqedge has answered itself, and
+// delivers later.
 //
 // If one notification is at fault, it should be dropped after a few attempts. If the hook servers cannot process any notification, that is
 // an outage, and failed attempts should not count. The gRPC status does not tell the two apart: Python's grpcio, for example, responds with
 // UNKNOWN to every exception.
-//
-// A hook's outage begins when a notification first fails, and ends when any notification of that hook succeeds.
-type outages struct {
-	byHook      [hookSlots]outage
+type outageDetector struct {
+	byHook      [maxHooks]failureStreak
 	deliveredAt time.Time // The latest success of any hook.
 }
 
-type outage struct {
-	since          time.Time // It is zero if there is no outage.
-	notifications  int       // How many different notifications have failed.
-	gotUnavailable bool      // The latest status was UNAVAILABLE, which clearly blames the hook server.
+// failureStreak has a hook's failures since its latest success.
+type failureStreak struct {
+	since          time.Time
+	notifications  int  // How many different notifications have failed.
+	gotUnavailable bool // The latest status was UNAVAILABLE, which clearly blames the hook server.
 }
 
 const (
-	// minOutage delays the start of an outage, so that other notifications have time to succeed. It is shorter than the first retry delay.
+	// A streak counts as an outage after minOutage, so that other notifications have time to succeed. That is before the first retry.
 	minOutage = 300 * time.Millisecond
 	// Unless the status is UNAVAILABLE, an outage is doubtful if only one notification has failed, or if other hooks succeed: the cause may
-	// be a bug in the hook's handler. maxDoubtfulOutage ends such an outage early, because a failing notification holds up the later
-	// notifications of its client.
+	// be a bug in the hook's handler. Such a streak stops counting after maxDoubtfulOutage, because a failing notification holds up
+	// its client's later notifications.
 	maxDoubtfulOutage = 10 * time.Second
 )
 
-func (o *outages) recordDelivery(now time.Time, h hook.Hook) {
-	o.byHook[h], o.deliveredAt = outage{}, now
+func (o *outageDetector) recordDelivery(now time.Time, h hook.Hook) {
+	o.byHook[h], o.deliveredAt = failureStreak{}, now
 }
 
-func (o *outages) recordFailure(now time.Time, h hook.Hook, code codes.Code, firstFailure bool) {
+func (o *outageDetector) recordFailure(now time.Time, h hook.Hook, code codes.Code, newNotification bool) {
 	current := &o.byHook[h]
 	current.gotUnavailable = code == codes.Unavailable
-	if !firstFailure {
+	if !newNotification { // It has failed before.
 		return
 	}
 	if current.notifications == 0 {
@@ -51,13 +51,15 @@ func (o *outages) recordFailure(now time.Time, h hook.Hook, code codes.Code, fir
 	current.notifications++
 }
 
-func (o *outages) active(now time.Time, h hook.Hook) bool {
+// active reports whether the hook's streak counts as an outage.
+func (o *outageDetector) active(now time.Time, h hook.Hook) bool {
 	current := o.byHook[h]
 	lasted := now.Sub(current.since)
 	if current.notifications == 0 || lasted < minOutage {
 		return false
 	}
-	otherHooksSucceed := o.deliveredAt.Sub(current.since) > recentAnswer // Earlier successes may have been in flight at the start.
+	// A success soon after the first failure may have been in flight already, and proves nothing.
+	otherHooksSucceed := o.deliveredAt.Sub(current.since) > recentAnswer
 	doubtful := !current.gotUnavailable && (current.notifications == 1 || otherHooksSucceed)
 	return !doubtful || lasted < maxDoubtfulOutage
 }

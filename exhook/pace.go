@@ -12,10 +12,10 @@ import (
 // This file compares the speed of providers (hook servers). It lets calls avoid a provider that is much slower than the others. It also
 // tells an overloaded provider from a broken one, because only the broken one should be ejected (taken out of use).
 
-// pace is the recent response time of a provider for one hook. Providers are compared hook by hook, because each provider may get a
+// responseTime is the recent response time of a provider for one hook. Providers are compared hook by hook, because each provider may get a
 // different mix of hooks.
-type pace struct {
-	average    time.Duration // A moving average, which includes the calls that have expired.
+type responseTime struct {
+	average    time.Duration // A moving average, which includes timeouts. 0 before the first call.
 	answeredAt time.Time
 }
 
@@ -34,24 +34,24 @@ func movingAverage(average, took time.Duration) time.Duration {
 	return average + (took-average)/16
 }
 
-// measure feeds the duration of an attempt into the provider's pace and concurrency limit. It skips errors, and calls that have expired
-// because they were sent late, since neither shows the provider's speed.
+// measure feeds the duration of an attempt into the provider's response time and concurrency limit. It uses successes, and timeouts for
+// which the provider had at least half of the call's time. Other failures do not show its speed.
 func (p *provider) measure(now time.Time, s sample, res result) {
-	s.expired = res.code == codes.DeadlineExceeded && s.took >= s.allowed/2
+	s.expired = res.code == codes.DeadlineExceeded && s.took >= s.timeout/2
 	if res.kind != resultOK && !s.expired {
 		return
 	}
-	pace := &p.paces[s.hook]
+	recent := &p.responseTimes[s.hook]
 	p.limit.add(now, s)
-	pace.average = movingAverage(pace.average, s.took)
+	recent.average = movingAverage(recent.average, s.took)
 	if res.kind == resultOK {
-		pace.answeredAt = now
+		recent.answeredAt = now
 		p.answeredCallSentAt = now.Add(-s.took)
 	}
 }
 
 func (p *provider) answeredWithin(h hook.Hook, d time.Duration) bool {
-	return time.Since(p.paces[h].answeredAt) < d
+	return time.Since(p.responseTimes[h].answeredAt) < d
 }
 
 // responsive reports whether the provider has answered any hook call that was sent within recentAnswer. A responsive provider is not
@@ -61,30 +61,33 @@ func (p *provider) responsive() bool { return time.Since(p.answeredCallSentAt) <
 // outpaced reports whether a provider that is much faster than p can take the call. It returns false while p has no call in flight, because
 // p needs some calls to show that it has recovered.
 func (s *providerSet) outpaced(p *provider, need *requirements) bool {
-	average := p.paces[need.hook].average
-	if average <= slowMargin || p.hookCalls == 0 {
+	average := p.responseTimes[need.hook].average
+	if average <= slowMargin || p.hookCallsInFlight == 0 {
 		return false
 	}
 	for _, other := range s.all {
-		muchFaster := slowFactor*other.paces[need.hook].average+slowMargin < average
-		works := muchFaster && !other.trial.active && other.answeredWithin(need.hook, recentAnswer)
-		if works && other.hasSpareCapacity() && s.availability(other, need) == available {
+		muchFaster := slowFactor*other.responseTimes[need.hook].average+slowMargin < average
+		onTrial := other.trial.active // It is being tested after an ejection.
+		if !muchFaster || onTrial || !other.answeredWithin(need.hook, recentAnswer) {
+			continue
+		}
+		if other.hasSpareCapacity() && s.availability(other, need) == available {
 			return true
 		}
 	}
 	return false
 }
 
-// hasSpareCapacity reports whether the provider shows no queueing, and is below its concurrency limit.
 func (p *provider) hasSpareCapacity() bool {
-	return !p.limit.delayed() && p.hookCalls < p.limit.size
+	return !p.limit.showsQueueing() && p.hookCallsInFlight < p.limit.size
 }
 
 // merelyBusy reports whether overload explains why a provider has failed a call. An ejection would then overload the other providers.
 func (s *providerSet) merelyBusy(p *provider, h hook.Hook, code codes.Code, took time.Duration) bool {
 	switch code {
 	case codes.ResourceExhausted:
-		return h != hook.None && p.answeredWithin(h, recentAnswer)
+		isHook := h != hook.None
+		return isHook && p.answeredWithin(h, recentAnswer)
 	case codes.DeadlineExceeded:
 		if s.othersStalled(p, h, took) {
 			s.stalledAt = time.Now() // The stall is remembered, because providers do not all recover at the same moment.
@@ -98,7 +101,7 @@ func (s *providerSet) merelyBusy(p *provider, h hook.Hook, code codes.Code, took
 // busyGracePeriod returns for how long after its latest response p's timeouts are put down to overload.
 func (s *providerSet) busyGracePeriod(p *provider) time.Duration {
 	othersOverloaded := slices.ContainsFunc(s.all, func(other *provider) bool {
-		return other != p && (other.limit.enforced || other.limit.delayed())
+		return other != p && (other.limit.enforced || other.limit.showsQueueing())
 	})
 	if othersOverloaded { // Other mqedge processes may have overloaded p too, and need a while to reduce their limits.
 		return 15 * time.Second
@@ -117,7 +120,7 @@ func (s *providerSet) othersStalled(p *provider, h hook.Hook, within time.Durati
 		if other.answeredWithin(h, max(within, recentAnswer)) {
 			return false
 		}
-		stalled = stalled || other.byShareGroup[priorityOf(h).shareGroup()] > 0
+		stalled = stalled || other.inFlightByGroup[priorityOf(h).group()] > 0
 	}
 	return stalled
 }

@@ -15,7 +15,7 @@ import (
 type requirements struct {
 	hook           hook.Hook    // None if the call is not handled as one of EMQX's hooks.
 	version        hook.Version // The ExHook version in which to send the call. A provider may get a substitute version; see versions.go.
-	class          class
+	class          limitClass
 	priority       priority
 	key            balancer.Key
 	topic          []byte
@@ -27,6 +27,8 @@ type requirements struct {
 	anyProvider bool   // no provider is known to implement path, so try any
 }
 
+func (need *requirements) isHook() bool { return need.hook != hook.None }
+
 // availability tells whether a provider can take a call. Higher is better.
 type availability uint8
 
@@ -36,6 +38,8 @@ const (
 	busy                            // it is at a limit, or about to be connected
 	available
 )
+
+const allowUnhealthy, healthyOnly = true, false // For pick's lastResort.
 
 // pick chooses a provider and takes a lease of its endpoint from the balancer's pool. If none is available, it returns the best
 // availability found. With lastResort it takes even an unhealthy provider, unless a healthy one is worth waiting for.
@@ -48,33 +52,33 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	case len(s.all) == 0:
 		best = unavailable
 	}
-	s.unfit = s.unfit[:0]
-	capacitySoon := false // a provider that works will have capacity soon
+	s.providersToSkip = s.providersToSkip[:0]
+	capacitySoon := false
 	for _, p := range s.all {
 		state := s.availability(p, need)
 		best = max(best, state)
-		capacitySoon = capacitySoon || state == busy && (p.ready || p.renewing) && !p.trial.active && p.lastLoadState(need.node) != loadFailed
+		capacitySoon = capacitySoon || state == busy && p.worksFor(need.node)
 		if state != available {
-			s.unfit = append(s.unfit, p.id)
+			s.providersToSkip = append(s.providersToSkip, p.id)
 		}
 	}
-	if best == notWanted && need.hook == hook.None && !need.anyProvider {
+	if best == notWanted && !need.isHook() && !need.anyProvider {
 		need.anyProvider = true
 		return s.pick(need, lastResort)
 	}
 	if best != available {
 		return nil, balancer.Lease{}, best
 	}
-	// First try without the providers that are much slower than another, or on trial: they get only test calls after an ejection.
-	unavailableCount := len(s.unfit)
+	// First also skip the providers whose trial (the test after an ejection) does not admit this call, or that are much slower than another.
+	ruledOut := len(s.providersToSkip)
 	for _, p := range s.all {
 		if !p.trialAdmits(need) || s.outpaced(p, need) {
-			s.unfit = append(s.unfit, p.id)
+			s.providersToSkip = append(s.providersToSkip, p.id)
 		}
 	}
 	p, lease, state := s.pickFromPool(need)
-	if state == unavailable && !capacitySoon && len(s.unfit) > unavailableCount {
-		s.unfit = s.unfit[:unavailableCount] // A provider that is slow or on trial is better than none.
+	if state == unavailable && !capacitySoon && len(s.providersToSkip) > ruledOut {
+		s.providersToSkip = s.providersToSkip[:ruledOut] // A provider that is slow or on trial is better than none.
 		p, lease, state = s.pickFromPool(need)
 	}
 	switch {
@@ -86,25 +90,30 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	return s.takeAny()
 }
 
+// worksFor reports whether p is connected or renewing its connection, is not on trial, and has not failed the node's OnProviderLoaded.
+func (p *provider) worksFor(n *node) bool {
+	return (p.ready || p.renewing) && !p.trial.active && p.loadStateBeforeRetry(n) != loadFailed
+}
+
 // anyAtMaxConnections reports whether only MaxConnections keeps some provider from taking the call. It asks the pool, because
 // provider.maxCalls lags behind a reload. The pool also still counts the old calls of an endpoint that was removed and added again.
 func (s *providerSet) anyAtMaxConnections(need *requirements) bool {
 	return slices.ContainsFunc(s.all, func(p *provider) bool { return s.pool.Full(p.id) && s.availability(p, need) == available })
 }
 
-// pickFromPool lets the pool choose among the providers that are not in s.unfit.
+// pickFromPool lets the pool choose among the providers that are not in s.providersToSkip.
 func (s *providerSet) pickFromPool(need *requirements) (*provider, balancer.Lease, availability) {
 	state := unavailable
 	for {
-		lease, err := s.pool.Pick(balancer.PickInfo{Key: need.key, Avoid: need.tried, Unfit: s.unfit})
+		lease, err := s.pool.Pick(balancer.PickInfo{Key: need.key, Avoid: need.tried, Unfit: s.providersToSkip})
 		if err != nil {
 			return nil, balancer.Lease{}, state
 		}
 		if p := s.byID[lease.ID()]; p != nil {
 			return p, lease, available
 		}
-		s.unfit = append(s.unfit, lease.ID())
-		lease.Done(balancer.Broken)
+		s.providersToSkip = append(s.providersToSkip, lease.ID())
+		lease.Done(healthUnchanged)
 		state = busy // the pool has a new endpoint, which the next tick adds
 	}
 }
@@ -115,7 +124,7 @@ func (s *providerSet) takeAny() (*provider, balancer.Lease, availability) {
 	for {
 		var chosen *provider
 		for _, p := range s.all {
-			if !slices.Contains(s.unfit, p.id) && (chosen == nil || p.inFlight() < chosen.inFlight()) {
+			if !slices.Contains(s.providersToSkip, p.id) && (chosen == nil || p.inFlight() < chosen.inFlight()) {
 				chosen = p
 			}
 		}
@@ -125,26 +134,26 @@ func (s *providerSet) takeAny() (*provider, balancer.Lease, availability) {
 		if lease, err := s.pool.Take(chosen.id); err == nil {
 			return chosen, lease, available
 		}
-		s.unfit = append(s.unfit, chosen.id)
+		s.providersToSkip = append(s.providersToSkip, chosen.id)
 	}
 }
 
 func (s *providerSet) availability(p *provider, need *requirements) availability {
-	isHook := need.hook != hook.None
+	isHook := need.isHook()
 	if isHook && !s.hooks.mayWant(p, need) || !isHook && p.unimplemented[need.path] && !need.anyProvider {
 		return notWanted
 	}
 	switch {
 	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
 		return unavailable
-	case p.conn == nil || !p.ready: // Even if it is drained, because a drain usually ends as soon as the provider has restarted.
+	case p.conn == nil || !p.ready: // Calls wait even for a drained provider, whose drain usually ends once it has restarted.
 		return p.availabilityWhileUnready(need.maxWait())
 	case p.drained:
 		return unavailable
-	case !isHook && !p.nodesLoaded:
+	case !isHook && !p.nodesLoaded: // The EMQX nodes' OnProviderLoaded calls go first.
 		return busy
-	case isHook && (p.loadState(need.node) != loadSucceeded || !p.serves(need.version)):
-		if p.loadState(need.node) <= loadInFlight { // The provider has yet to answer this node's OnProviderLoaded.
+	case isHook && (p.loadState(need.node) != loadSucceeded || !p.hasRegistered(need.version)):
+		if !p.loadState(need.node).hasResult() { // The provider has yet to answer this node's OnProviderLoaded.
 			return busy
 		}
 		return p.availabilityWhileUnready(need.maxWait())
@@ -171,7 +180,7 @@ func (s *providerSet) markUnimplemented(p *provider, path string) bool {
 
 // maxWait returns how long such calls are queued in the hope that a lost provider returns.
 func (need *requirements) maxWait() time.Duration {
-	if need.hook.Class() == hook.Deciding {
+	if need.hook.Class() == hook.Deciding { // EMQX acts on the response, so a failure does more harm.
 		return outageWait
 	}
 	return shortWait
@@ -180,14 +189,17 @@ func (need *requirements) maxWait() time.Duration {
 // inOutage reports whether a call waits because no provider is reachable, rather than because a provider is at its limit.
 func (s *providerSet) inOutage(need *requirements) bool {
 	return !slices.ContainsFunc(s.all, func(p *provider) bool {
-		return p.ready && p.lastLoadState(need.node) != loadFailed && s.availability(p, need) >= busy
+		return p.ready && p.loadStateBeforeRetry(need.node) != loadFailed && s.availability(p, need) >= busy
 	})
 }
 
-// availabilityWhileUnready rates a provider that cannot take calls yet. If it has connected, disconnected, been rechecked or been enabled
-// within maxWait, it may be ready soon, and counts as busy. Otherwise it is unavailable.
+// mayBeReadySoon reports whether the provider has connected, disconnected, been rechecked or been enabled within maxWait.
+func (p *provider) mayBeReadySoon(maxWait time.Duration) bool {
+	return min(time.Since(p.readyChangedAt), time.Since(p.recheckedAt), time.Since(p.enabledAt)) < maxWait
+}
+
 func (p *provider) availabilityWhileUnready(maxWait time.Duration) availability {
-	if min(time.Since(p.readyChangedAt), time.Since(p.recheckedAt), time.Since(p.enabledAt)) < maxWait {
+	if p.mayBeReadySoon(maxWait) {
 		return busy
 	}
 	return unavailable
@@ -207,8 +219,8 @@ func (s *providerSet) hasCapacity(prio priority) bool {
 // atLimit reports whether the provider's adaptive concurrency [limit] holds back calls of a priority. A priority is not held back while
 // it uses less than its guaranteed share of the limit.
 func (p *provider) atLimit(prio priority) bool {
-	applies := p.limit.enforced || prio == priorityAcknowledged
-	return applies && p.hookCalls >= p.limit.size && p.byShareGroup[prio.shareGroup()] >= prio.share(p.limit.size)
+	applies := p.limit.enforced || prio == priorityNotification // Holding back a notification does not delay EMQX.
+	return applies && p.hookCallsInFlight >= p.limit.size && p.inFlightByGroup[prio.group()] >= prio.share(p.limit.size)
 }
 
 // full reports whether a provider has reached any of its limits on such calls in flight.
@@ -217,16 +229,16 @@ func (s *providerSet) full(p *provider, need *requirements) bool {
 		return true
 	}
 	c := need.class
-	if c == general {
+	if c == nonHookClass {
 		return false
 	}
-	if p.byClass[c] >= s.rules.maxInFlight[c] || p.atLimit(need.priority) {
+	if p.inFlightByClass[c] >= s.rules.maxInFlight[c] || p.atLimit(need.priority) {
 		return true
 	}
-	if c == deciding {
+	if c == authClass {
 		return false
 	}
 	// A quarter of the streams is reserved for authenticate and authorize.
 	streams := p.conn.InFlight() + p.conn.FreeStreams()
-	return p.byClass[publish]+p.byClass[notifying] >= max(streams/4*3, 1)
+	return p.inFlightByClass[publishClass]+p.inFlightByClass[otherHookClass] >= max(streams/4*3, 1)
 }

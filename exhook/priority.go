@@ -11,7 +11,7 @@ import (
 // When the providers (hook servers) are overloaded, EMQX's hook calls wait in queues, and a call that waits too long expires. This file
 // decides which calls are sent first, so that as many devices as possible can log in.
 
-// priority names the queue in which a call waits. [order] says which queue goes first.
+// priority names the queue in which a call waits. [servingOrder] says which queue goes first.
 type priority uint8
 
 const (
@@ -22,32 +22,32 @@ const (
 	priorityLateLogin // See lateLogins.
 	priorityPublish
 	priorityEvent        // The other hooks that EMQX waits for.
-	priorityAcknowledged // Calls that mqedge has already acknowledged to EMQX. They wait in the notificationQueue.
-	priorityGeneral      // Calls that are not hooks. A provider's concurrency limit does not apply to them.
+	priorityNotification // Calls that mqedge has answered itself (early_ack), and delivers later.
+	priorityNonHook      // Calls that are not hooks. A provider's concurrency limit does not apply to them.
 
-	priorities // The number of priorities.
+	numPriorities
 )
 
-// order returns the priorities in the order in which their calls are sent.
+// servingOrder returns the priorities in the order in which their calls are sent.
 //
 // One login makes several hook calls. If its authentication expires, the device is refused. If another call expires, the CONNACK is only
 // delayed by that call's timeout. So authentications normally go before the other calls of a login.
 //
-// longLogins means that a login has several of these other calls. Their timeouts could add up until the device gives up. In that case
+// multiHookLogins means that a login has several of these other calls. Their timeouts could add up until the device gives up. In that case
 // prioritySession goes first, to finish the logins that have begun.
-func order(longLogins bool) [priorities]priority {
-	var all [priorities]priority
-	for p := range priorities {
+func servingOrder(multiHookLogins bool) [numPriorities]priority {
+	var all [numPriorities]priority
+	for p := range numPriorities {
 		all[p] = p
 	}
-	if !longLogins {
-		copy(all[:], []priority{priorityAuthorize, priorityAuthenticate, prioritySession})
+	if !multiHookLogins {
+		all[0], all[1], all[2] = priorityAuthorize, priorityAuthenticate, prioritySession // Reorders the first three constants.
 	}
 	return all
 }
 
-// hasLongLogins reports whether a CONNACK waits for more than one hook besides the authentication.
-func (s *providerSet) hasLongLogins() bool {
+// hasMultiHookLogins reports whether a CONNACK waits for more than one hook besides the authentication.
+func (s *providerSet) hasMultiHookLogins() bool {
 	registered := 0
 	for _, h := range []hook.Hook{hook.ClientConnect, hook.SessionCreated, hook.ClientConnected, hook.ClientConnack} {
 		if slices.ContainsFunc(s.all, func(p *provider) bool { return p.registers(h) }) {
@@ -58,7 +58,8 @@ func (s *providerSet) hasLongLogins() bool {
 }
 
 func (p *provider) registers(h hook.Hook) bool {
-	return slices.ContainsFunc(p.interests[:], func(i *hook.Interest) bool { return i.Wants(h, nil) })
+	var noTopic []byte
+	return slices.ContainsFunc(p.wantedHooks[:], func(i *hook.Interest) bool { return i.Wants(h, noTopic) })
 }
 
 func priorityOf(h hook.Hook) priority {
@@ -74,7 +75,7 @@ func priorityOf(h hook.Hook) priority {
 	case hook.MessagePublish, hook.MessageIngress:
 		return priorityPublish
 	case hook.None:
-		return priorityGeneral
+		return priorityNonHook
 	default:
 		return priorityEvent
 	}
@@ -82,7 +83,9 @@ func priorityOf(h hook.Hook) priority {
 
 // String returns the name of the queue in the status and the metrics.
 func (p priority) String() string {
-	return [priorities]string{"session", "authorize", "authenticate", "connect", "late_logins", "publish", "events", "early_ack", "other"}[p]
+	return [numPriorities]string{
+		"session", "authorize", "authenticate", "connect", "late_logins", "publish", "events", "early_ack", "other",
+	}[p]
 }
 
 // share returns how many calls of this priority may be in flight at a provider even if other calls have used up the provider's adaptive
@@ -100,24 +103,25 @@ func (p priority) share(limit int) int {
 	}
 }
 
-// shareGroup returns the priority whose share the calls use. The steps of a login use one share, so that [order] still applies among them.
-func (p priority) shareGroup() priority {
+// group returns the priority whose share the calls use. The steps of a login use one share, so that [servingOrder] applies among them.
+func (p priority) group() priority {
 	if p == prioritySession || p == priorityConnect {
 		return priorityAuthenticate
 	}
 	return p
 }
 
-func (p priority) class() class {
+// class returns which maximum in [Limits] applies.
+func (p priority) class() limitClass {
 	switch p {
 	case priorityAuthorize, priorityAuthenticate, priorityLateLogin:
-		return deciding
+		return authClass
 	case priorityPublish:
-		return publish
-	case priorityGeneral:
-		return general
+		return publishClass
+	case priorityNonHook:
+		return nonHookClass
 	default:
-		return notifying
+		return otherHookClass
 	}
 }
 
@@ -138,8 +142,8 @@ type loginStep struct {
 // were queued add entries.
 const lateLoginMemory = time.Second
 
-// expired records which call will follow the expired one.
-func (l *lateLogins) expired(client balancer.Key, h hook.Hook) {
+// recordExpiry records which call will follow the expired one.
+func (l *lateLogins) recordExpiry(client balancer.Key, h hook.Hook) {
 	if l.current == nil {
 		l.current = make(map[loginStep]bool)
 	}
@@ -152,12 +156,12 @@ func (l *lateLogins) expired(client balancer.Key, h hook.Hook) {
 	}
 }
 
-// priorityOf returns the priority of a call that has arrived. Without longLogins, an authentication is never late, because the login can
-// still succeed after its client.connect has expired.
-func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook, longLogins bool) priority {
+// priorityOf returns the priority of a call that has arrived. Without multiHookLogins, an authentication is never late, because the login
+// can still succeed after its client.connect has expired.
+func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook, multiHookLogins bool) priority {
 	step := loginStep{client, h}
 	late := len(l.current)+len(l.previous) > 0 && (l.current[step] || l.previous[step]) // The lengths save two lookups in every call.
-	if !late || h == hook.ClientAuthenticate && !longLogins {
+	if !late || h == hook.ClientAuthenticate && !multiHookLogins {
 		return priorityOf(h)
 	}
 	delete(l.current, step) // The device's next login starts afresh.

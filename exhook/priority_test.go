@@ -21,7 +21,7 @@ func TestALateLoginDoesNotDemoteTheNextLoginOfItsDevice(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var l lateLogins
-			l.expired(device, test.expired)
+			l.recordExpiry(device, test.expired)
 			if test.rotated {
 				l.tick(time.Now())
 			}

@@ -11,23 +11,23 @@ import (
 
 // providerSet keeps a connection to each endpoint of a pool, and picks the provider (gRPC server) for a call. It belongs to the event loop.
 type providerSet struct {
-	rules *rules
-	log   *eventLog
-	pool  *balancer.Pool
-	hooks *hookTable
-	dials chan dialRequest // [Upstream.Run] receives them and dials.
-	pacer *beat.Pacer      // It decides when [Upstream.tick] runs.
+	rules     *rules
+	log       *eventLog
+	pool      *balancer.Pool
+	hooks     *hookTable
+	dials     chan dialRequest // [Upstream.Run] receives them and dials.
+	tickPacer *beat.Pacer
 
-	endpoints   []balancer.Member
-	all         []*provider // in the order of endpoints
-	emptySince  time.Time   // When the pool lost its last endpoint.
-	byID        map[balancer.EndpointID]*provider
-	connections map[*grpcrelay.Provider]struct{} // including those of removed providers that still have calls
-	unfit       []balancer.EndpointID            // Scratch buffer of pick: the providers to skip.
-	stalledAt   time.Time                        // When the providers last seemed to be stalled together; see othersStalled.
-	poolChanged <-chan struct{}                  // From pool.Changed. It tells syncDrains when to look at the pool again.
-	stopping    bool
-	woken       bool // The queued calls are to be retried.
+	endpoints       []balancer.Member
+	all             []*provider // in the order of endpoints
+	emptySince      time.Time   // When the pool lost its last endpoint.
+	byID            map[balancer.EndpointID]*provider
+	connections     map[*grpcrelay.Provider]struct{} // Each key is one connection. Those of removed providers stay while they have calls.
+	providersToSkip []balancer.EndpointID            // Scratch buffer of pick.
+	stalledAt       time.Time                        // When the providers last seemed to be stalled together; see othersStalled.
+	poolChanged     <-chan struct{}                  // From pool.Changed. It tells syncDrains when to look at the pool again.
+	stopping        bool
+	retryQueues     bool // Set by wake.
 }
 
 // provider is an endpoint of the pool with its current connection. Earlier connections stay open until their calls have ended.
@@ -45,7 +45,7 @@ type provider struct {
 	dialling       bool
 	renewing       bool           // It is reconnecting after GOAWAY, and that attempt is still in progress.
 	used           bool           // conn has carried a call
-	settings       *Settings      // The latest settings for which conn is known to be valid; see maintain.
+	settings       *Settings      // The latest settings for which conn is known to be valid; see maintainConnection.
 	lease          balancer.Lease // Tells the pool whether conn became ready.
 	dialTime       time.Duration
 	failedCalls    uint64
@@ -55,40 +55,39 @@ type provider struct {
 	recheckedAt    time.Time // When it last got OnProviderLoaded again after UNAVAILABLE or UNIMPLEMENTED.
 	err            error     // why it is not connected
 
-	// Each EMQX node calls OnProviderLoaded to ask which hooks the provider wants. loads has the state of these calls on conn. interests and
-	// specs have the wanted hooks, indexed by protocol version, and survive a reconnect.
-	loads     []load // Indexed by node.slot, the number of the EMQX node.
-	interests [hook.V3 + 1]*hook.Interest
-	specs     [hook.V3 + 1][]hook.Spec
+	// Each EMQX node calls OnProviderLoaded to ask which hooks the provider wants. hookLoads has the state of these calls on conn.
+	// wantedHooks and specs have the wanted hooks, indexed by protocol version, and survive a reconnect.
+	hookLoads   []outgoingLoad // Indexed by node.slot, the number of the EMQX node.
+	wantedHooks [hook.V3 + 1]*hook.Interest
+	specs       [hook.V3 + 1][]hook.Spec
 
-	versions versionState
+	versions versionState // Which ExHook versions it implements.
 
 	unloads map[string]*unload // Unanswered OnProviderUnloaded calls, by node name.
 
 	unimplemented map[string]bool // The paths, other than hooks, that got UNIMPLEMENTED on conn.
 
-	// The numbers of calls in flight.
-	byClass      [classes]int
-	byShareGroup [priorities]int
-	hookCalls    int
+	inFlightByClass   [numClasses]int    // For the fixed [Limits].
+	inFlightByGroup   [numPriorities]int // For each priority's guaranteed share, by priority.group.
+	hookCallsInFlight int
 
-	maxCalls           int             // The endpoint's MaxConnections, or 0.
-	limit              limit           // The adaptive limit on calls in flight.
-	paces              [hookSlots]pace // The recent response time of each hook.
-	answeredCallSentAt time.Time       // When the most recently answered hook call was sent.
+	maxCalls           int   // The endpoint's MaxConnections, or 0.
+	limit              limit // The adaptive limit on calls in flight.
+	responseTimes      [maxHooks]responseTime
+	answeredCallSentAt time.Time // When the most recently answered hook call was sent.
 
 	totalCalls    uint64
 	latency       time.Duration // moving average
-	failuresInRow [hookSlots]uint8
+	failuresInRow [maxHooks]uint8
 	lastFailure   callFailure
 	trial         trial // The progress of its test after an ejection.
 	trialNode     *node // The node whose OnProviderLoaded is in flight to test an ejected provider, or nil.
 
-	loggedNoValue [hookSlots]bool // A response without a value was logged for this hook.
+	loggedNoValue [maxHooks]bool // hook.ErrNoValue was logged for this hook.
 }
 
-// serves reports whether the provider has registered hooks for the calls of a version, on this connection or an earlier one.
-func (p *provider) serves(v hook.Version) bool { return p.interests[v] != nil }
+// hasRegistered reports whether the provider has registered hooks for the calls of a version, on this connection or an earlier one.
+func (p *provider) hasRegistered(v hook.Version) bool { return p.wantedHooks[v] != nil }
 
 func (p *provider) beginCall(need *requirements) {
 	p.addInFlight(need, 1)
@@ -97,17 +96,17 @@ func (p *provider) beginCall(need *requirements) {
 }
 
 func (p *provider) addInFlight(need *requirements, change int) {
-	p.byClass[need.class] += change
-	p.byShareGroup[need.priority.shareGroup()] += change
-	if need.class != general {
-		p.hookCalls += change
+	p.inFlightByClass[need.class] += change
+	p.inFlightByGroup[need.priority.group()] += change
+	if need.class != nonHookClass {
+		p.hookCallsInFlight += change
 	}
 }
 
 // wake makes the dispatcher retry its queues before this turn of the event loop ends.
 func (s *providerSet) wake() {
-	s.woken = true
-	s.pacer.RequestTick()
+	s.retryQueues = true
+	s.tickPacer.RequestTick()
 }
 
 // endCall undoes the in-flight counts of beginCall, which may let a queued call through.
@@ -116,9 +115,9 @@ func (s *providerSet) endCall(p *provider, need *requirements) {
 	s.wake()
 }
 
-func (p *provider) inFlight() int { return p.hookCalls + p.byClass[general] }
+func (p *provider) inFlight() int { return p.hookCallsInFlight + p.inFlightByClass[nonHookClass] }
 
-// syncEndpoints adds and removes providers as the pool's endpoints change. slots is the length for provider.loads.
+// syncEndpoints adds and removes providers as the pool's endpoints change. slots is the length for provider.hookLoads.
 func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 	members := s.pool.Members()
 	if sameEndpoints(members, s.endpoints) {
@@ -133,7 +132,10 @@ func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 	for _, m := range members {
 		p := previous[m.ID]
 		if p == nil {
-			p = &provider{id: m.ID, addr: m.Addr, readyChangedAt: now, dialAt: now, loads: make([]load, slots), limit: limit{size: initialLimit}}
+			p = &provider{
+				id: m.ID, addr: m.Addr, readyChangedAt: now, dialAt: now,
+				hookLoads: make([]outgoingLoad, slots), limit: limit{size: initialLimit},
+			}
 			p.drained = s.pool.Drained(m.ID)
 		}
 		p.maxCalls = m.MaxConnections
@@ -144,7 +146,7 @@ func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 			continue
 		}
 		p.removed = true
-		p.lease.Done(balancer.Broken)
+		p.lease.Done(healthUnchanged)
 		if conn := p.conn; conn != nil {
 			p.conn = nil
 			conn.Drain()
@@ -158,14 +160,14 @@ func sameEndpoints(a, b []balancer.Member) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// resetSlot clears one node's entry in every provider's loads. An OnProviderLoaded in flight is kept, unless the node is gone.
+// resetSlot clears one node's entry in every provider's hookLoads. An OnProviderLoaded in flight is kept, unless the node is gone.
 func (s *providerSet) resetSlot(slot int, nodeIsGone bool) {
 	for _, p := range s.all {
-		for len(p.loads) <= slot {
-			p.loads = append(p.loads, load{})
+		for len(p.hookLoads) <= slot {
+			p.hookLoads = append(p.hookLoads, outgoingLoad{})
 		}
-		if nodeIsGone || p.loads[slot].state != loadInFlight {
-			p.loads[slot] = load{}
+		if nodeIsGone || p.hookLoads[slot].state != loadInFlight {
+			p.hookLoads[slot] = outgoingLoad{}
 		}
 	}
 }

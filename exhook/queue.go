@@ -67,28 +67,30 @@ func (q *callQueue) remove(c *call) {
 // maxMisses ends a pass over a queue when this many calls in a row have found no provider.
 const maxMisses = 256
 
-// sendWaiting tries to send the queued calls and notifications, by priority. It leaves a queue when no provider has capacity, or after
-// maxMisses. The periodic tick sets tryAll, which tries every call regardless; maxMisses then applies only to notifications.
+const evenIfFull, untilFull = true, false // For tryAll.
+
+// sendWaiting tries to send the queued calls and notifications, by priority. It moves on to the next queue when no provider has capacity,
+// or after maxMisses. With tryAll it tries every call regardless; maxMisses then applies only to notifications.
 func (d *dispatcher) sendWaiting(tryAll bool) {
-	d.providers.woken = false
-	d.sendShares()
-	for _, p := range order(d.longLogins) {
+	d.providers.retryQueues = false
+	d.sendGuaranteedShares()
+	for _, prio := range servingOrder(d.multiHookLogins) {
 		switch {
-		case p == priorityAcknowledged:
+		case prio == priorityNotification:
 			d.notifications.send(tryAll)
-		case d.waiting[p].length > 0:
-			d.sendQueue(p, tryAll)
+		case d.waiting[prio].length > 0:
+			d.sendQueue(prio, tryAll)
 		}
 	}
 }
 
 // sendQueue skips the calls that must keep waiting, so that calls for a busy provider do not hold up the others.
-func (d *dispatcher) sendQueue(p priority, tryAll bool) {
-	q := &d.waiting[p]
+func (d *dispatcher) sendQueue(prio priority, tryAll bool) {
+	q := &d.waiting[prio]
 	misses := 0
 	c := q.head()
 	for range q.length {
-		worthTrying := tryAll || misses < maxMisses && d.providers.hasCapacity(p)
+		worthTrying := tryAll || misses < maxMisses && d.providers.hasCapacity(prio)
 		if c == nil || !c.queued || !worthTrying {
 			return
 		}
@@ -104,10 +106,10 @@ func (d *dispatcher) sendQueue(p priority, tryAll bool) {
 
 // resume sends or answers a call that waits. It returns false if the call must keep waiting.
 func (d *dispatcher) resume(q *callQueue, c *call) bool {
-	if c.awaitsRecheck {
+	if c.awaitsRecheck { // It waits for the test of a provider that has failed it.
 		return d.resumeRechecked(q, c)
 	}
-	p, lease, state := d.providers.pick(&c.requirements, true)
+	p, lease, state := d.providers.pick(&c.requirements, allowUnhealthy)
 	switch {
 	case state == busy:
 		return false
@@ -115,7 +117,7 @@ func (d *dispatcher) resume(q *callQueue, c *call) bool {
 		d.forwardQueued(c, p, lease)
 	default:
 		q.remove(c)
-		d.send(c) // No provider will take the call, so send answers it.
+		d.dispatch(c) // No provider will take the call, so dispatch answers it.
 	}
 	return true
 }
@@ -124,7 +126,7 @@ func (d *dispatcher) resume(q *callQueue, c *call) bool {
 func (d *dispatcher) forwardQueued(c *call, p *provider, lease balancer.Lease) {
 	d.waiting[c.priority].remove(c)
 	if !d.forward(c, p, lease) {
-		d.send(c)
+		d.dispatch(c)
 	}
 }
 
@@ -136,8 +138,8 @@ func (d *dispatcher) waitingCalls() (calls int) {
 	return calls
 }
 
-// ranOutOfTime reports whether a call that is not a hook has ended because of its deadline. grpcrelay, the provider and the client each
-// have a timer for it. The client's usually fires first and cancels the call, so a cancellation near the deadline counts too.
+// ranOutOfTime reports whether an ordinary gRPC call has ended because of its deadline. The client's own timer usually fires first and
+// cancels the call, so a cancellation in about the last tenth of the time counts too.
 func (c *call) ranOutOfTime(e grpcrelay.End) bool {
 	left, hasDeadline := c.rpc.TimeLeft()
 	nearDeadline := hasDeadline && left < e.Took/10
@@ -145,17 +147,19 @@ func (c *call) ranOutOfTime(e grpcrelay.End) bool {
 }
 
 func (d *dispatcher) hasQueuedHooks() bool {
-	return slices.ContainsFunc(d.waiting[:priorityGeneral], func(q callQueue) bool { return q.length > 0 })
+	hookQueues := d.waiting[:priorityNonHook]
+	return slices.ContainsFunc(hookQueues, func(q callQueue) bool { return q.length > 0 })
 }
 
 // expireForHandover lets an upgrade proceed under overload. A connection cannot be handed to the next process while it has a queued call,
-// and in a newestFirst queue the old calls just wait for their deadline. So such calls fail early if their connection awaits the handover.
+// and in a newestFirst queue the old calls just wait for their deadline. So on a connection that awaits the handover, they fail after a
+// fifth of their timeout.
 func (d *dispatcher) expireForHandover() {
-	for p := range d.waiting {
-		q := &d.waiting[p]
+	for prio := range d.waiting {
+		q := &d.waiting[prio]
 		for c := q.first; q.newestFirst && c != nil; {
 			next := c.next
-			if c.queued && c.rpc.Client().AwaitsHandover() && c.rpc.Took() > d.allowedTime(c)/5 {
+			if c.queued && c.rpc.Client().AwaitsHandover() && c.rpc.Took() > d.totalTimeout(c)/5 {
 				d.expire(c, "the servers are overloaded")
 			}
 			c = next

@@ -7,14 +7,14 @@ type QueueStatus struct {
 	Name          string  `json:"name"`
 	Waiting       int     `json:"waiting"`
 	OldestSeconds float64 `json:"oldest_seconds"` // The time since the call that has waited longest arrived, or 0.
-	Failing       bool    `json:"failing"`        // Deliveries fail because of an outage. It is only set for early_ack.
+	Failing       bool    `json:"failing"`        // Every delivery of some hook's notifications fails; see Acknowledged.
 }
 
-// Acknowledged reports whether this is the early_ack queue. It has notifications: hook calls that mqedge has already acknowledged to EMQX.
-func (q QueueStatus) Acknowledged() bool { return q.Name == priorityAcknowledged.String() }
+// Acknowledged reports whether this is the queue of notifications: hook calls that mqedge has answered itself, and delivers later.
+func (q QueueStatus) Acknowledged() bool { return q.Name == priorityNotification.String() }
 
-// backlog is the cached status of the early_ack queue.
-type backlog struct {
+// backlogStatus is the cached status of the queue of notifications.
+type backlogStatus struct {
 	QueueStatus
 	measuredAt time.Time
 }
@@ -27,25 +27,25 @@ const (
 )
 
 // queues describes all queues, including the empty ones, in the order in which they are served.
-func (d *dispatcher) queues(acknowledged QueueStatus) []QueueStatus {
-	all := make([]QueueStatus, priorities)
-	for i, p := range order(d.longLogins) {
+func (d *dispatcher) queues(notifications QueueStatus) []QueueStatus {
+	all := make([]QueueStatus, numPriorities)
+	for i, p := range servingOrder(d.multiHookLogins) {
 		q := &d.waiting[p]
 		all[i] = QueueStatus{Name: p.String(), Waiting: q.length}
 		if q.first != nil {
 			all[i].OldestSeconds = q.first.rpc.Took().Seconds()
 		}
 	}
-	all[priorityAcknowledged] = acknowledged
+	all[priorityNotification] = notifications // Its position is the same in every order.
 	return all
 }
 
-// backlog measures the notifications that wait, unless the previous measurement is recent enough.
-func (ns *notificationQueue) backlog(now time.Time, previous backlog) backlog {
+// measureBacklog describes the waiting notifications. For a large backlog, it reuses a recent measurement.
+func (ns *notificationQueue) measureBacklog(now time.Time, previous backlogStatus) backlogStatus {
 	if len(ns.byClient) > largeBacklog && now.Sub(previous.measuredAt) < largeBacklogInterval {
 		return previous
 	}
-	s := QueueStatus{Name: priorityAcknowledged.String(), Waiting: ns.length}
+	s := QueueStatus{Name: priorityNotification.String(), Waiting: ns.length}
 	oldest := now.UnixNano()
 	for _, q := range ns.byClient {
 		n := q.first
@@ -62,5 +62,5 @@ func (ns *notificationQueue) backlog(now time.Time, previous backlog) backlog {
 		}
 	}
 	s.OldestSeconds = now.Sub(time.Unix(0, oldest)).Seconds()
-	return backlog{s, now}
+	return backlogStatus{s, now}
 }

@@ -19,16 +19,18 @@ import (
 // recheckEvery is the minimum time between two rechecks of a provider.
 const recheckEvery = time.Second
 
-// giveUp fails a call that has no retry left, or first queues it for a recheck if an outage may be the cause.
-func (d *dispatcher) giveUp(c *call) {
-	c.exhausted = true
-	if c.awaitsRecheck = d.recheckTried(c); !c.awaitsRecheck || !d.enqueue(c) {
-		d.fail(c, c.code, c.text)
+// failOrRecheck fails a call that has no retry left, or first queues it for a recheck if an outage may be the cause.
+func (d *dispatcher) failOrRecheck(c *call) {
+	c.outOfRetries = true
+	c.awaitsRecheck = d.recheckTriedProviders(c)
+	queued := c.awaitsRecheck && d.enqueue(c)
+	if !queued {
+		d.failOrFallBack(c, c.code, c.text)
 	}
 }
 
-// recheckTried rechecks the providers that have failed a call, and reports whether the call should wait for the result.
-func (d *dispatcher) recheckTried(c *call) bool {
+// recheckTriedProviders rechecks the providers that have failed a call.
+func (d *dispatcher) recheckTriedProviders(c *call) (shouldWait bool) {
 	if c.code != codes.Unavailable || c.hook.Class() != hook.Deciding || d.rules.Retries == 0 {
 		return false
 	}
@@ -37,17 +39,18 @@ func (d *dispatcher) recheckTried(c *call) bool {
 			d.loader.recheck(p) // Even if this call cannot be retried, so that later calls wait out the outage.
 		}
 	}
-	_, ifOutage := retry(c.sends, failedSend{cause: causeOutage, providers: len(d.providers.all)})
-	return ifOutage.again && d.anyTriedIn(c, loadInFlight, loadFailed)
+	_, ifOutage := decideRetry(c.sends, failedSend{cause: causeOutage, providers: len(d.providers.all)})
+	return ifOutage.again && d.anyTriedProviderHas(c, loadInFlight, loadFailed)
 }
 
-// recheck repeats the OnProviderLoaded of every EMQX node, because the provider may have restarted and forgotten the nodes.
+// recheck repeats each EMQX node's successful OnProviderLoaded, because the provider may have restarted and forgotten the nodes.
 func (l *loader) recheck(p *provider) {
 	if !p.ready || time.Since(p.recheckedAt) < recheckEvery {
 		return
 	}
 	for _, n := range l.nodes.all {
-		if n.unloadedAt.IsZero() && p.loads[n.slot].state == loadSucceeded && p.trialNode != n {
+		alreadyRepeating := p.trialNode == n
+		if !n.unloaded() && p.hookLoads[n.slot].state == loadSucceeded && !alreadyRepeating {
 			p.recheckedAt = time.Now()
 			l.sendLoad(p, n)
 		}
@@ -56,37 +59,37 @@ func (l *loader) recheck(p *provider) {
 
 // resumeRechecked sends or fails a call that waits for a recheck. It returns false if the result is not known yet.
 func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
-	if c.versionCheck.pending() {
+	if c.versionCheck.pending() { // This recheck follows UNIMPLEMENTED; see renegotiate.go.
 		return d.resumeAfterVersionCheck(q, c)
 	}
-	inOutage := d.anyTriedIn(c, loadFailed)
-	if !inOutage && d.anyTriedIn(c, loadInFlight) {
+	inOutage := d.anyTriedProviderHas(c, loadFailed)
+	if !inOutage && d.anyTriedProviderHas(c, loadInFlight) {
 		return false
 	}
 	q.remove(c)
 	c.awaitsRecheck = false
 	if inOutage {
-		c.sends, _ = retry(c.sends, failedSend{cause: causeOutage}) // Count the retry; recheckTried has allowed it.
-		c.tried, c.exhausted = c.tried[:0], false
+		c.sends, _ = decideRetry(c.sends, failedSend{cause: causeOutage}) // Only counts the retry, which recheckTriedProviders has allowed.
+		c.tried, c.outOfRetries = c.tried[:0], false
 	}
-	if c.exhausted {
-		d.fail(c, c.code, c.text)
+	if c.outOfRetries {
+		d.failOrFallBack(c, c.code, c.text)
 	} else {
-		d.send(c)
+		d.dispatch(c)
 	}
 	return true
 }
 
-// anyTriedIn reports whether the OnProviderLoaded of c's node has one of the states at any provider that has failed c.
-func (d *dispatcher) anyTriedIn(c *call, states ...loadState) bool {
+// anyTriedProviderHas reports whether the OnProviderLoaded of c's node has one of the states at any provider that has failed c.
+func (d *dispatcher) anyTriedProviderHas(c *call, states ...loadState) bool {
 	return slices.ContainsFunc(d.providers.all, func(p *provider) bool {
-		return p.ready && slices.Contains(c.tried, p.id) && slices.Contains(states, p.lastLoadState(c.node))
+		return p.ready && slices.Contains(c.tried, p.id) && slices.Contains(states, p.loadStateBeforeRetry(c.node))
 	})
 }
 
-// lastLoadState is like loadState, but a failed OnProviderLoaded still counts as failed while its retry is in flight.
-func (p *provider) lastLoadState(n *node) loadState {
-	if n != nil && n.slot >= 0 && p.loads[n.slot].attempts > 0 {
+// loadStateBeforeRetry is like loadState, but a failed OnProviderLoaded still counts as failed while its retry is in flight.
+func (p *provider) loadStateBeforeRetry(n *node) loadState {
+	if n != nil && !n.dropped() && p.hookLoads[n.slot].failures > 0 {
 		return loadFailed
 	}
 	return p.loadState(n)

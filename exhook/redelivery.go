@@ -11,7 +11,7 @@ import (
 
 // A notification is a hook call that mqedge has already acknowledged to EMQX, and must now deliver to a provider (hook server) by itself.
 // It is dropped after a few failed attempts. Attempts do not count during an outage, in which all notifications of a hook fail; see
-// [outages].
+// [outageDetector].
 
 const (
 	// baseRetryDelay is the pause before a retry. It is doubled for each failed attempt that has counted.
@@ -25,9 +25,11 @@ func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Respons
 	p, now := n.provider, time.Now()
 	n.queue.inFlight = false
 	ns.providers.endCall(p, &n.requirements)
-	r.Unprocessed = r.Unprocessed || ns.loader.checkVersion(now, p, &n.requirements, n.sentAs, r.Code)
+	if !r.Unprocessed { // A call in the wrong ExHook version was not processed either.
+		r.Unprocessed = ns.loader.checkVersion(now, p, &n.requirements, n.sentAs, r.Code)
+	}
 	res := ns.classify(now, n, r).redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
-	p.measure(now, sample{hook: n.hook, load: n.load, took: r.Took, allowed: deliveryTimeout}, res)
+	p.measure(now, sample{hook: n.hook, load: n.inFlightAtSend, took: r.Took, timeout: deliveryTimeout}, res)
 	p.record(n.hook, res, r.Took, &n.lease)
 	if res.kind == resultOK {
 		ns.progressedAt = now
@@ -38,12 +40,14 @@ func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Respons
 	if res.kind != resultInconclusive {
 		ns.providers.recordFailure(p, n.header.Path(), res)
 	}
-	s, next := retry(sends{counted: n.attempts + 1}, failedSend{cause: ns.recordFailedSend(now, n, r), code: r.Code, early: true})
-	if n.attempts = s.counted; next.avoid {
+	counts := sendCounts{counted: n.attempts + 1} // decideRetry subtracts this attempt if it does not count.
+	counts, next := decideRetry(counts, failedSend{cause: ns.recordFailedSend(now, n, r), code: r.Code, isNotification: true})
+	n.attempts = counts.counted
+	if next.avoid {
 		n.tried = append(n.tried, p.id)
 	}
 	if !next.again {
-		ns.stats.earlyDropped[n.hook].Add(1)
+		ns.stats.notificationsDropped[n.hook].Add(1)
 		ns.remove(n)
 		return
 	}
@@ -51,7 +55,7 @@ func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Respons
 	ns.paused = append(ns.paused, n.queue)
 }
 
-// classify decides how a response affects the health of the provider.
+// classify rates a response. Only resultFailed counts against the provider's health.
 func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrelay.Response) result {
 	p := n.provider
 	res := result{kind: resultRejected, code: r.Code, text: r.Text}
@@ -71,7 +75,7 @@ func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrela
 			res.kind = resultFailed
 		}
 		if isHandlerError(r.Code) {
-			res.caller = n.key
+			res.caller = n.key // One MQTT client's data may be the cause.
 		}
 	}
 	return res
@@ -82,13 +86,14 @@ func (ns *notificationQueue) recordFailedSend(now time.Time, n *notification, r 
 	switch {
 	case r.Unprocessed:
 		return causeUnsent
-	case r.Code == codes.ResourceExhausted && n.refusals < maxUnprocessed && n.provider.limit.reduceAfterRefusal(n.load):
+	case r.Code == codes.ResourceExhausted && n.refusals < maxUnprocessed && n.provider.limit.reduceAfterRefusal(n.inFlightAtSend):
 		n.refusals++ // This status may also mean that the message is too large, so it must not be retried for ever.
 		return causeRefused
 	case !transient(r.Code):
 		return causeStatus
 	}
-	ns.outages.recordFailure(now, n.hook, r.Code, !n.failed)
+	firstFailure := !n.failed
+	ns.outages.recordFailure(now, n.hook, r.Code, firstFailure)
 	n.failed = true
 	// Once the queue has overflowed, failures use up attempts even in an outage. Otherwise notifications that can never succeed could fill
 	// the queue for ever.
@@ -100,8 +105,8 @@ func (ns *notificationQueue) recordFailedSend(now time.Time, n *notification, r 
 
 // tick resumes deliveries whose retry is due. Each MQTT client has its own queue, which waits in ns.paused after a failure.
 func (ns *notificationQueue) tick(now time.Time) {
-	ns.memory.Settle()
-	var retries [hookSlots]int
+	ns.memory.Settle() // Returns unused memory to the budget.
+	var retries [maxHooks]int
 	waiting := ns.paused[:0]
 	for _, q := range ns.paused {
 		n := q.first

@@ -13,9 +13,9 @@ import (
 // the request was kept, so it cannot be forwarded. EMQX gets the fallback response that Hooks.OnFailure configures. A hook that mqedge
 // always acknowledges itself (Hooks.EarlyAck) is acknowledged and dropped instead. refuse logs at most one warning a minute.
 func (d *dispatcher) refuse(c *call) {
-	c.hook, c.class = c.method.Hook, classOf(c.method.Hook)
-	c.truncated = hook.RepairTruncated(c.rpc.Message())
-	fields, _ := hook.Scan(c.method, c.truncated)
+	c.hook, c.class = c.method.Hook, limitClassOf(c.method.Hook)
+	c.truncatedRequest = hook.RepairTruncated(c.rpc.Message())
+	fields, _ := hook.Scan(c.method, c.truncatedRequest)
 	c.node = d.nodes.find(c.method.Version, fields.Node)
 	reason := c.rpc.Refused()
 	if now := time.Now(); now.Sub(d.refusalLoggedAt) >= time.Minute {
@@ -24,9 +24,9 @@ func (d *dispatcher) refuse(c *call) {
 			"method", c.rpc.Method(), "reason", reason, "max_message_size", d.rules.maxMessage)
 	}
 	if d.rules.earlyAck[c.hook] {
-		d.stats.earlyDropped[c.hook].Add(1)
+		d.stats.notificationsDropped[c.hook].Add(1)
 		c.rpc.Reply([]byte(hook.EmptySuccess))
 		return
 	}
-	d.fail(c, codes.ResourceExhausted, reason)
+	d.failOrFallBack(c, codes.ResourceExhausted, reason)
 }

@@ -16,14 +16,14 @@ import (
 
 // registration has the providers' hooks and the list that was last sent to EMQX, for one version of ExHook.
 type registration struct {
-	known       bool        // merged is valid: a provider has registered its hooks, perhaps before a restart.
-	merged      []hook.Spec // The union of all providers' hooks.
-	complete    bool        // every provider responded in this process
-	implemented bool        // Some provider takes this version without conversion.
-	lastSent    []hook.Spec // The hooks in the latest response to any node.
-	hasLastSent bool
-	restored    bool           // merged was restored from a saved state.
-	assumed     *hook.Interest // The hooks assumed for a provider that has not responded yet.
+	hasMerged         bool        // A provider has registered its hooks, perhaps before a restart.
+	merged            []hook.Spec // The union of all providers' hooks.
+	complete          bool        // every provider responded in this process
+	hasNativeProvider bool        // Some provider speaks this version. A "substitute" speaks another, and gets converted calls.
+	lastSent          []hook.Spec // The hooks in the latest response to any node.
+	hasLastSent       bool
+	restored          bool           // merged was restored from a saved state.
+	assumed           *hook.Interest // The hooks assumed for a provider that has not responded yet.
 
 	// What has been logged already, so that warnings are not repeated.
 	loggedDrift          string
@@ -45,10 +45,10 @@ func (t *hookTable) merge(providers []*provider) {
 	changed := false
 	for v := hook.V1; v <= hook.V3; v++ {
 		reg := &t.versions[v]
-		reg.implemented = slices.ContainsFunc(providers, func(p *provider) bool { return p.implements(v) })
+		reg.hasNativeProvider = slices.ContainsFunc(providers, func(p *provider) bool { return p.speaksNatively(v) })
 		var answers []hook.Answer
 		for _, p := range providers {
-			if p.serves(v) {
+			if p.hasRegistered(v) {
 				answers = append(answers, hook.Answer{Provider: p.addr, Specs: p.hooksFor(v)})
 			}
 		}
@@ -57,51 +57,51 @@ func (t *hookTable) merge(providers []*provider) {
 			continue
 		}
 		t.logSubstituteOnlyHooks(v, providers)
-		wasKnown := reg.known
+		wasKnown := reg.hasMerged
 		if !reg.complete {
-			t.assumeCompatibleHooks(v)
+			t.borrowHooksOfOtherVersion(v)
 			answers = append(answers, hook.Answer{Specs: reg.merged})
 		}
 		merged, _ := hook.Merge(v, answers)
 		if !wasKnown || !slices.EqualFunc(merged, reg.merged, sameSpec) {
-			reg.known, reg.merged, changed = true, merged, true
+			reg.hasMerged, reg.merged, changed = true, merged, true
 		}
 	}
 	if changed {
-		t.assumeInterests()
+		t.updateAssumedHooks()
 		t.stateChanged()
 	}
 	t.reportDrift()
 }
 
-// assumeCompatibleHooks uses the hooks of the compatible version (v2 for v3, or the reverse) if none are known for v. A node may be
+// borrowHooksOfOtherVersion uses the hooks of the compatible version (v2 for v3, or the reverse) if none are known for v. A node may be
 // upgraded to v while the provider that checks passwords is unreachable. Without these hooks, that node would accept every client.
-func (t *hookTable) assumeCompatibleHooks(v hook.Version) {
-	other, negotiable := t.rules.alternative(v)
-	if reg, from := &t.versions[v], &t.versions[other]; negotiable && from.known && !reg.known {
-		reg.known = true
+func (t *hookTable) borrowHooksOfOtherVersion(v hook.Version) {
+	other, negotiable := t.rules.compatibleVersion(v)
+	if reg, from := &t.versions[v], &t.versions[other]; negotiable && from.hasMerged && !reg.hasMerged {
+		reg.hasMerged = true
 		reg.merged, _ = hook.Merge(v, []hook.Answer{{Specs: from.merged}})
 	}
 }
 
-// assumeInterests sets the hooks that are assumed for a provider until it responds: the known hooks if a saved state was restored, or
+// updateAssumedHooks sets the hooks that are assumed for a provider until it responds: the known hooks if a saved state was restored, or
 // else all hooks. Assuming none would let EMQX skip a provider's decision.
-func (t *hookTable) assumeInterests() {
+func (t *hookTable) updateAssumedHooks() {
 	for v := hook.V1; v <= hook.V3; v++ {
 		specs := allHooks(v)
 		if t.versions[v].restored {
-			specs, _ = t.loadedResponse(v)
+			specs, _ = t.hookListFor(v)
 		}
 		t.versions[v].assumed = hook.NewInterest(v, specs)
 	}
 }
 
-// mayWant reports whether a provider may want a call. Until the provider has registered its hooks, the assumed hooks decide. If it lacks
-// the node's ExHook version, it may want every hook, because earlier mqedge releases did not save the hooks of such providers.
+// mayWant reports whether a provider may want a call. Until the provider has registered its hooks, the assumed hooks decide.
 func (t *hookTable) mayWant(p *provider, need *requirements) bool {
-	if i := p.interests[need.version]; i != nil {
+	if i := p.wantedHooks[need.version]; i != nil {
 		return i.Wants(need.hook, need.topic)
 	}
+	// A provider that rejects the node's version may be missing from the assumed hooks: earlier mqedge releases did not save its hooks.
 	lacksVersion := need.node != nil && p.lacksVersionOf(need.node)
 	return lacksVersion || t.versions[need.version].assumed.Wants(need.hook, need.topic)
 }
@@ -114,43 +114,45 @@ func allHooks(v hook.Version) []hook.Spec {
 	return specs
 }
 
-// loadedResponse returns the hooks for a response to OnProviderLoaded, and false if nothing is known.
-func (t *hookTable) loadedResponse(v hook.Version) ([]hook.Spec, bool) {
-	reg := &t.versions[t.rules.loadedAs(v)]
+// hookListFor returns the hooks for a response to OnProviderLoaded, and false if nothing is known.
+func (t *hookTable) hookListFor(v hook.Version) ([]hook.Spec, bool) {
+	reg := &t.versions[t.rules.preferredVersion(v)]
 	configured := hook.Configured(v, t.rules.configuredHooks)
 	specs, _ := hook.Merge(v, []hook.Answer{{Specs: reg.merged}, {Specs: configured}})
-	return specs, reg.known || len(configured) > 0
+	return specs, reg.hasMerged || len(configured) > 0
 }
 
 // recordResponse records that a node is being sent specs, less the hooks that its EMQX release does not know.
 func (t *hookTable) recordResponse(n *node, specs []hook.Spec, providers []*provider) {
-	n.answeredAt, n.sentHooks, n.unregistered = time.Now(), n.broker.Known(specs), t.unregisteredProviders(t.rules.loadedAs(n.version), providers)
+	n.answeredAt = time.Now()
+	n.sentHooks = n.broker.Known(specs)
+	n.unregistered = t.unregisteredProviders(t.rules.preferredVersion(n.version), providers)
 	if len(n.unregistered) > 0 {
 		t.log.add(slog.LevelWarn, "an EMQX node is loading its hooks before all hook servers have registered theirs; it will not call the missing hooks",
 			"node", n.broker.Node, "endpoints", addresses(n.unregistered))
 	}
-	t.setLatestResponse(n.version, specs)
+	t.setLastSent(n.version, specs)
 }
 
 // answeredElsewhere records that another mqedge process has sent a node its list of hooks; see [Upstream.NodeGotList].
-func (t *hookTable) answeredElsewhere(n *node, l Load) {
-	specs, _ := t.loadedResponse(n.version)
+func (t *hookTable) answeredElsewhere(n *node, response Load) {
+	specs, _ := t.hookListFor(n.version)
 	current := n.broker.Known(specs)
-	isLatest := n.hooks != HooksMissing && l.At.After(n.answeredAt)
-	if isLatest && l.List == hook.IDOf(current) {
+	isLatest := n.hookState != HooksMissing && response.At.After(n.answeredAt)
+	if isLatest && response.List == hook.IDOf(current) {
 		n.sentHooks = current
-		t.setLatestResponse(n.version, specs)
+		t.setLastSent(n.version, specs)
 	}
 }
 
-func (t *hookTable) setLatestResponse(v hook.Version, specs []hook.Spec) {
+func (t *hookTable) setLastSent(v hook.Version, specs []hook.Spec) {
 	t.versions[v].hasLastSent, t.versions[v].lastSent = true, specs
 	t.stateChanged()
 	t.reportDrift()
 }
 
-// forgetLatestResponse clears lastSent, which driftOf would otherwise assume for every node whose list is unknown.
-func (t *hookTable) forgetLatestResponse(v hook.Version) {
+// forgetLastSent clears lastSent, which driftOf would otherwise assume for every node whose list is unknown.
+func (t *hookTable) forgetLastSent(v hook.Version) {
 	t.versions[v].hasLastSent, t.versions[v].lastSent = false, nil
 	t.stateChanged()
 }
@@ -160,19 +162,19 @@ func (t *hookTable) unregisteredProviders(v hook.Version, providers []*provider)
 	if t.versions[v].restored || len(t.rules.configuredHooks) > 0 {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(providers), func(p *provider) bool { return p.serves(v) })
+	return slices.DeleteFunc(slices.Clone(providers), func(p *provider) bool { return p.hasRegistered(v) })
 }
 
 // hookStateOf returns the state of a node's hooks, with the reason, for the status.
 func (t *hookTable) hookStateOf(n *node) (NodeHooks, string) {
-	if n.hooks != HooksMissing && len(n.unregistered) > 0 {
-		version := t.rules.loadedAs(n.version)
-		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.serves(version) })
+	if n.hookState != HooksMissing && len(n.unregistered) > 0 {
+		version := t.rules.preferredVersion(n.version)
+		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.hasRegistered(version) })
 		if len(silent) > 0 {
 			return HooksPartial, "the node loaded its hooks before these hook servers had registered theirs: " + addresses(silent)
 		}
 	}
-	return n.hooks, n.problem
+	return n.hookState, n.problem
 }
 
 func addresses(providers []*provider) string {
@@ -186,13 +188,13 @@ func addresses(providers []*provider) string {
 // driftOf compares the hooks that a node has loaded with those registered now.
 func (t *hookTable) driftOf(n *node) hook.Drift {
 	// A node that is known only from the saved state may be gone for good, so its own list would show drift for ever.
-	onlyRemembered := n.answeredAt.IsZero() && n.hooks != HooksLoaded
+	onlyRemembered := n.answeredAt.IsZero() && n.hookState != HooksLoaded
 	sent, sentKnown := n.sentHooks, true
 	if onlyRemembered || len(sent) == 0 {
 		sent, sentKnown = t.versions[n.version].lastSent, t.versions[n.version].hasLastSent
 	}
-	reg := &t.versions[t.rules.loadedAs(n.version)]
-	if n.hooks == HooksMissing || !sentKnown || !reg.known {
+	reg := &t.versions[t.rules.preferredVersion(n.version)]
+	if n.hookState == HooksMissing || !sentKnown || !reg.hasMerged {
 		return hook.Drift{}
 	}
 	d := hook.Compare(n.broker.Known(sent), n.broker.Known(reg.merged))
@@ -206,7 +208,8 @@ func (t *hookTable) driftOf(n *node) hook.Drift {
 func (t *hookTable) reportDrift() {
 	var texts [hook.V3 + 1]string
 	for _, n := range t.nodes.visible() {
-		if text := hookNames(t.driftOf(n).Unknown); text != "" && !strings.Contains(texts[n.version], text) {
+		notLoaded := t.driftOf(n).Unknown
+		if text := hookNames(notLoaded); text != "" && !strings.Contains(texts[n.version], text) {
 			texts[n.version] += text + " at " + n.broker.Node + "; "
 		}
 	}
@@ -239,10 +242,10 @@ type clientChecks struct {
 	authorizes    bool // They include client.authorize.
 }
 
-// observations returns what [Upstream.Observations] shows, and how the hooks check clients.
+// observations describes whether each named node has its hooks, and how the hooks check clients.
 func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 	for v := hook.V1; v <= hook.V3; v++ {
-		specs, known := t.loadedResponse(v)
+		specs, known := t.hookListFor(v)
 		includes := func(wanted hook.Hook) bool {
 			return slices.ContainsFunc(specs, func(s hook.Spec) bool {
 				h, _ := hook.Named(v, s.Name)
@@ -257,11 +260,13 @@ func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 			if name == "" {
 				continue
 			}
+			onlySuspected := n.problem == answerLost
+			wallClock := n.answeredAt.Round(0)
 			o := Observation{
-				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.observedAt, HooksKnown: known,
+				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.hookStateSeenAt, HooksKnown: known,
 				ChecksClients: authenticates || authorizes, OnlyAuthorizes: authorizes && !authenticates,
-				Missing: n.hooks == HooksMissing && n.problem != answerLost, Unloaded: n.problem == unloadedHooks, Stopped: n.stopped,
-				Load: Load{At: n.answeredAt.Round(0), List: hook.IDOf(n.sentHooks)}, CurrentList: hook.IDOf(n.broker.Known(specs)),
+				Missing: n.hookState == HooksMissing && !onlySuspected, Unloaded: n.problem == unloadedHooks, Stopped: n.stopped,
+				Load: Load{At: wallClock, List: hook.IDOf(n.sentHooks)}, CurrentList: hook.IDOf(n.broker.Known(specs)),
 			}
 			if state, _ := t.hookStateOf(n); state != HooksPartial {
 				o.LoadedAt = n.answeredAt
@@ -276,8 +281,8 @@ func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 func (t *hookTable) state() hook.State {
 	s := hook.State{Versions: make(map[hook.Version]hook.Answers)}
 	for v := hook.V1; v <= hook.V3; v++ {
-		if reg := &t.versions[v]; reg.known || reg.hasLastSent {
-			s.Versions[v] = hook.Answers{Merged: reg.merged, Known: reg.lastSent}
+		if reg := &t.versions[v]; reg.hasMerged || reg.hasLastSent {
+			s.Versions[v] = hook.Answers{Merged: reg.merged, Known: reg.lastSent} // Known means known to EMQX.
 		}
 	}
 	for _, n := range t.nodes.all {
@@ -297,14 +302,14 @@ func (t *hookTable) restore(versions map[hook.Version]hook.Answers) {
 			continue
 		}
 		reg := &t.versions[v]
-		if !reg.known && len(a.Merged) > 0 {
-			reg.known, reg.restored, reg.merged = true, true, a.Merged
+		if !reg.hasMerged && len(a.Merged) > 0 {
+			reg.hasMerged, reg.restored, reg.merged = true, true, a.Merged
 		}
 		if !reg.hasLastSent && len(a.Known) > 0 {
 			reg.hasLastSent, reg.lastSent = true, a.Known
 		}
 	}
-	t.assumeInterests()
+	t.updateAssumedHooks()
 }
 
 // restoreSent restores each node's own saved list, unless the node has loaded its hooks through this process. Otherwise driftOf would use
@@ -312,7 +317,7 @@ func (t *hookTable) restore(versions map[hook.Version]hook.Answers) {
 func (t *hookTable) restoreSent(s hook.State) {
 	for _, saved := range s.Nodes.All() {
 		n := t.nodes.byName[saved.Version][saved.Broker.Node]
-		if n == nil || !n.answeredAt.IsZero() || n.hooks == HooksMissing {
+		if n == nil || !n.answeredAt.IsZero() || n.hookState == HooksMissing {
 			continue
 		}
 		n.sentHooks = saved.Hooks

@@ -12,8 +12,8 @@ import (
 //   - The provider has registered a hook that it does not implement.
 //   - The provider is behind a proxy, and was replaced by a server for another ExHook version while the connection stayed open.
 //
-// To tell them apart, mqedge "rechecks" the provider: it sends OnProviderLoaded again, which negotiates the version. The hook's call waits
-// meanwhile. If the version is unchanged, the call fails. Otherwise it is sent again.
+// To tell them apart, mqedge "rechecks" the provider: it repeats the "load" (OnProviderLoaded), which negotiates the version. The hook's
+// call waits meanwhile. If the version is unchanged, the call fails. Otherwise it is sent again.
 
 // confirmationTime is how long the provider's version is trusted after a recheck or a successful call. It is limited because the servers
 // behind a proxy may be replaced one by one, and an old server may have answered.
@@ -43,10 +43,10 @@ func (l *loader) checkVersion(now time.Time, p *provider, need *requirements, se
 		p.versions.rechecked[need.hook] = false
 		return false
 	}
-	if _, negotiable := l.rules.alternative(need.version); !negotiable || code != codes.Unimplemented {
+	if _, negotiable := l.rules.compatibleVersion(need.version); !negotiable || code != codes.Unimplemented {
 		return false
 	}
-	if p.removed || sentAs != p.versions.calledAs(need.version) {
+	if p.removed || sentAs != p.versions.negotiatedFor(need.version) {
 		return true // The provider cannot be rechecked, or another version was negotiated while the call was in flight.
 	}
 	if p.versions.needsRecheck(now, p.recheckedAt, need.hook, sentAs) {
@@ -64,7 +64,7 @@ func (l *loader) checkVersion(now time.Time, p *provider, need *requirements, se
 func (d *dispatcher) awaitVersionCheck(c *call, check versionCheck) {
 	c.versionCheck, c.awaitsRecheck = check, true
 	if !d.enqueue(c) {
-		d.fail(c, c.code, c.text)
+		d.failOrFallBack(c, c.code, c.text)
 	}
 }
 
@@ -75,14 +75,14 @@ func (d *dispatcher) resumeAfterVersionCheck(q *callQueue, c *call) bool {
 	if connected && p.loadState(c.node) == loadInFlight {
 		return false
 	}
-	confirmed := connected && p.loadState(c.node) == loadSucceeded && p.versions.calledAs(c.version) == c.versionCheck.sentAs
+	confirmed := connected && p.loadState(c.node) == loadSucceeded && p.versions.negotiatedFor(c.version) == c.versionCheck.sentAs
 	q.remove(c)
 	c.versionCheck, c.awaitsRecheck = versionCheck{}, false
 	switch {
 	case !confirmed:
-		d.send(c)
-	case d.rules.onFailure[c.hook] == hook.Deny: // The provider has rejected the request. on_failure applies then only if it is deny.
-		d.fail(c, c.code, c.text)
+		d.dispatch(c)
+	case d.rules.onFailure[c.hook] == hook.Deny: // The hook is not implemented. Of the fallback responses, only "deny" applies.
+		d.failOrFallBack(c, c.code, c.text)
 	default:
 		c.rpc.Fail(c.code, c.text)
 	}

@@ -63,8 +63,8 @@ func (res result) redacted(r *rules, m hook.Method, request []byte) result {
 func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result {
 	res := result{kind: resultInconclusive, code: o.Code, text: o.Text, fromProvider: o.FromProvider}
 	switch {
-	case o.Cancelled && c.won:
-		// The call went to two providers (a hedge), and the other has won. That counts against p only if p got the call first.
+	case o.Cancelled && c.hasWinner:
+		// The call went to two providers (a hedge), and the other has won. That counts against p only if p was overtaken and seems to hang.
 		overtaken := o.Took > c.winnerTook && o.Took >= c.hedgeAfter
 		if overtaken && !p.responsive() {
 			res.kind = resultFailed
@@ -80,16 +80,16 @@ func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result
 		res.kind = resultInconclusive
 	case o.Code == codes.OK:
 		res.kind = resultOK
-		if c.hook != hook.None {
+		if c.isHook() {
 			if problem := d.invalidResponse(c, p, o); problem != "" {
 				res = result{kind: resultFailed, code: codes.Unavailable, text: problem}
 			}
 		}
-	case o.Provider.Closed() && !o.FromProvider, o.Unprocessed:
+	case connectionBroke(o), o.Unprocessed:
 		res.kind = resultInconclusive // A lost connection is reported once, and not for each of its calls.
 	case !o.FromProvider, isProviderFailure(o.Code):
 		res.kind = resultFailed
-	case o.Code == codes.Canceled && c.hook != hook.None: // EMQX has not cancelled the call, so the provider is shutting down.
+	case o.Code == codes.Canceled && c.isHook(): // EMQX has not cancelled the call, so the provider is shutting down.
 		res.kind = resultFailed
 	default:
 		res.kind = resultRejected
@@ -100,12 +100,14 @@ func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result
 	return res
 }
 
+func connectionBroke(o *grpcrelay.Outcome) bool { return o.Provider.Closed() && !o.FromProvider }
+
 // attributeFailure notes in a result whether overload or a single client may have caused the failure. Neither should eject a provider.
 func (d *dispatcher) attributeFailure(c *call, p *provider, res *result, took time.Duration) {
 	switch {
 	case d.providers.merelyBusy(p, c.hook, res.code, took):
 		res.kind = resultTolerated
-	case c.mayBeLong: // The call is not a hook, so only the address identifies its client.
+	case c.mayBeStream: // Such a call is not a hook, so only the address identifies its client.
 		res.caller = balancer.KeyOfAddr(c.rpc.Source())
 	case res.fromProvider && isHandlerError(res.code): // The handler may have failed on one device's data.
 		res.caller = c.key
@@ -156,25 +158,25 @@ func (d *dispatcher) invalidResponse(c *call, p *provider, o *grpcrelay.Outcome)
 	return ""
 }
 
-// fail responds to a call that no provider answered. A hook gets its fallback (Hooks.OnFailure) if it has one, or else an error status.
-func (d *dispatcher) fail(c *call, code codes.Code, text string) {
-	if c.hook == hook.None || c.rpc.Answered() {
+// failOrFallBack responds to a call that no provider answered: with the hook's fallback (Hooks.OnFailure), or else an error status.
+func (d *dispatcher) failOrFallBack(c *call, code codes.Code, text string) {
+	if !c.isHook() || c.rpc.Answered() {
 		c.rpc.Fail(code, text)
 		return
 	}
 	d.stats.fallbacks[c.hook].Add(1)
-	if code == codes.DeadlineExceeded && c.wasQueued {
+	if code == codes.DeadlineExceeded && c.wasQueued { // Overload: prefer the calls and logins that can still succeed.
 		d.waiting[c.priority].switchToNewestFirst()
-		d.lateLogins.expired(c.key, c.hook)
+		d.lateLogins.recordExpiry(c.key, c.hook)
 	}
 	request := c.rpc.Message()
-	if c.truncated != nil {
-		request = c.truncated
+	if c.truncatedRequest != nil {
+		request = c.truncatedRequest
 	}
 	// EMQX 4.3 publishes the MQTT message that the response contains, even after a denial. The response must then include the payload.
 	needsPayload := c.method.Version == hook.V1 && (c.node == nil || !strings.HasPrefix(c.node.broker.Version, "4.4"))
 	answer, ok := hook.AppendFallback(d.scratch[:0], c.hook, d.rules.onFailure[c.hook], request, needsPayload)
-	if needsPayload && c.truncated != nil && c.hook == hook.MessagePublish {
+	if needsPayload && c.truncatedRequest != nil && c.hook == hook.MessagePublish {
 		ok = false // the payload was not kept
 	}
 	if !ok {
@@ -193,16 +195,15 @@ func (d *dispatcher) fail(c *call, code codes.Code, text string) {
 // maxScratch is the size of the largest response buffer that is kept for reuse.
 const maxScratch = 64 << 10
 
-// record updates the provider's counters and health with the result of an attempt, and ends the attempt's lease. The outcome
-// balancer.Broken leaves the health unchanged.
+// record updates the provider's counters and health with the result of an attempt, and ends the attempt's lease.
 func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *balancer.Lease) {
 	inRow := &p.failuresInRow[h]
 	switch res.kind {
 	case resultInconclusive:
-		lease.Done(balancer.Broken)
+		lease.Done(healthUnchanged)
 	case resultTolerated:
 		p.failedCalls++
-		lease.Done(balancer.Broken)
+		lease.Done(healthUnchanged)
 	case resultOK, resultRejected:
 		*inRow = 0
 		if h != hook.None { // other calls may be long streams
@@ -220,23 +221,24 @@ func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *ba
 		// its login. So a provider that hangs is ejected at once, as is one that fails during its [trial].
 		hangs := *inRow == maxConsecutive && res.code == codes.DeadlineExceeded && took >= minBlameTime
 		if h != hook.None && (hangs || p.trial.includes(took)) {
-			p.trial.begin()
+			p.trial.activate()
 			lease.Eject(failure{res.code, res.text})
 			return
 		}
 		// A provider may fail only for certain requests, and work otherwise. Such failures count only if they come in a row.
 		mayDependOnRequest := res.fromProvider && res.code != codes.Unavailable || res.code == codes.DeadlineExceeded
 		if mayDependOnRequest && *inRow < maxConsecutive {
-			lease.Done(balancer.Broken)
+			lease.Done(healthUnchanged)
 			return
 		}
+		// The pool calls these failures refusals. With RefusedTo, all failures for one client count as one.
 		if res.caller != 0 {
 			lease.RefusedTo(res.caller, failure{res.code, res.text})
 		} else {
 			lease.DoneError(balancer.Refused, failure{res.code, res.text})
 		}
 		if h != hook.None && lease.Ejected() {
-			p.trial.begin()
+			p.trial.activate()
 		}
 	}
 }

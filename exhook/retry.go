@@ -11,7 +11,7 @@ import (
 // resends. Some failures do not use up a retry, and most of these have the limits below instead.
 //
 // An outage is a time in which the providers cannot be reached, and calls wait for their return. A notification is a hook call that mqedge
-// has already acknowledged to EMQX, and delivers later. For notifications, [outages] defines an outage.
+// has already acknowledged to EMQX, and delivers later. For notifications, [outageDetector] defines an outage.
 
 const (
 	// maxUnprocessed limits the resends of a call that no provider has processed. It is high because a provider may accept only a few calls
@@ -23,8 +23,8 @@ const (
 	maxDeliveries = 3
 )
 
-// sends counts how often a call was sent. Each send increments counted, and [retry] decrements it if the send does not use up a retry.
-type sends struct {
+// sendCounts counts how often a call was sent. Each send increments counted, and [decideRetry] undoes that if it uses up no retry.
+type sendCounts struct {
 	counted     int  // The sends that use up Settings.Retries, including a hedge (a parallel send to a second provider).
 	unprocessed int  // The uncounted sends that no provider has processed.
 	outages     int  // How often the call has started again because of an outage.
@@ -55,7 +55,7 @@ func causeOf(h hook.Hook, o *grpcrelay.Outcome, res *result) cause {
 		return causeUnsent
 	case o.OverBudget:
 		return causeOverBudget
-	case o.Provider.Closed() && !o.FromProvider:
+	case connectionBroke(o):
 		return causeLost
 	case res.fromProvider:
 		return causeStatus
@@ -63,16 +63,16 @@ func causeOf(h hook.Hook, o *grpcrelay.Outcome, res *result) cause {
 	return causeFault
 }
 
-// failedSend has what [retry] needs to know about a send that has failed.
+// failedSend has what [decideRetry] needs to know about a send that has failed.
 type failedSend struct {
-	cause       cause
-	code        codes.Code
-	hook        hook.Hook // None for an ordinary gRPC call.
-	early       bool      // The call is a notification.
-	failedTrial bool      // The call was testing a provider that had been ejected, and the provider failed; see [trial].
-	replaceable bool      // Another provider may take the call. It matters for causeRefused and causeUnimplemented.
-	retries     int       // Settings.Retries.
-	providers   int       // The number of providers. It matters for causeOutage.
+	cause          cause
+	code           codes.Code
+	hook           hook.Hook // None for an ordinary gRPC call.
+	isNotification bool
+	failedTrial    bool // The call was testing a provider that had been ejected, and the provider failed; see [trial].
+	replaceable    bool // Another provider may take the call. It matters for causeRefused and causeUnimplemented.
+	retries        int  // Settings.Retries.
+	providers      int  // The number of providers. It matters for causeOutage.
 }
 
 // retryDecision is what happens to a call after a failed send.
@@ -81,13 +81,13 @@ type retryDecision struct {
 	avoid bool // It does not go to the same provider, now or later.
 }
 
-// retry decides whether a call is sent again, and returns its new counts. Nothing else repeats a call, except for one hedge of an
+// decideRetry decides whether a call is sent again, and returns its new counts. Nothing else repeats a call, except for one hedge of an
 // idempotent hook. The call's deadline ends all retries. A notification has no deadline, so it is resent for as long as no provider
 // processes it or an outage lasts.
-func retry(s sends, f failedSend) (sends, retryDecision) {
+func decideRetry(s sendCounts, f failedSend) (sendCounts, retryDecision) {
 	unprocessed := f.cause == causeRefused || f.cause == causeUnsent
 	switch {
-	case f.early: // Nobody waits for it, and a second delivery is better than none.
+	case f.isNotification: // Nobody waits for it, and a second delivery is better than none.
 		if unprocessed || f.cause == causeOutage {
 			s.counted--
 		}
@@ -103,7 +103,7 @@ func retry(s sends, f failedSend) (sends, retryDecision) {
 
 	s.repeatable = unprocessed || idempotent(f.hook)
 	switch {
-	case f.cause == causeRefused && f.hook == hook.None:
+	case f.cause == causeRefused && f.hook == hook.None: // Only hooks get free resends after a refusal.
 		return s, retryDecision{again: s.counted <= f.retries, avoid: true}
 	case unprocessed: // A provider that has refused the call gets a second chance only if no other provider can replace it.
 		s.counted--
@@ -120,7 +120,7 @@ func retry(s sends, f failedSend) (sends, retryDecision) {
 		s.counted--
 		return s, retryDecision{again: true, avoid: true}
 	}
-	worthwhile := f.code != codes.DeadlineExceeded && (f.cause != causeStatus || retryable(f.code))
+	worthwhile := f.code != codes.DeadlineExceeded && (f.cause != causeStatus || worthAnotherProvider(f.code))
 	return s, retryDecision{again: worthwhile && s.counted <= f.retries, avoid: true}
 }
 
@@ -129,10 +129,9 @@ func idempotent(h hook.Hook) bool {
 	return h == hook.ClientAuthenticate || h == hook.ClientAuthorize
 }
 
-// retryable reports whether another provider may respond better after this status.
-func retryable(c codes.Code) bool {
+func worthAnotherProvider(c codes.Code) bool {
 	return c == codes.Unavailable || c == codes.ResourceExhausted || c == codes.Canceled
 }
 
-// transient reports whether the reason for a status may be gone at a later attempt.
+// transient reports whether a notification that got this status may succeed later.
 func transient(c codes.Code) bool { return isProviderFailure(c) || c == codes.Canceled }

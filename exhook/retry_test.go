@@ -48,20 +48,20 @@ func TestHowOftenACallIsSent(t *testing.T) {
 		"another provider may implement it": {failedSend{hook: other, cause: causeUnimplemented, replaceable: true}, unlimited, unlimited},
 		"no provider implements it":         {failedSend{hook: other, cause: causeUnimplemented, retries: 2}, 1, 1},
 
-		"an early notification gets UNAVAILABLE": {failedSend{hook: connected, early: true, code: codes.Unavailable}, maxDeliveries, 0},
-		"an early notification times out":        {failedSend{hook: connected, early: true, code: codes.DeadlineExceeded}, maxDeliveries, 0},
-		"an early notification gets INTERNAL":    {failedSend{hook: connected, early: true, code: codes.Internal}, maxDeliveries, 0},
-		"an early notification is invalid":       {failedSend{hook: connected, early: true, code: codes.InvalidArgument, retries: 2}, 1, 0},
+		"an early notification gets UNAVAILABLE": {failedSend{hook: connected, isNotification: true, code: codes.Unavailable}, maxDeliveries, 0},
+		"an early notification times out":        {failedSend{hook: connected, isNotification: true, code: codes.DeadlineExceeded}, maxDeliveries, 0},
+		"an early notification gets INTERNAL":    {failedSend{hook: connected, isNotification: true, code: codes.Internal}, maxDeliveries, 0},
+		"an early notification is invalid":       {failedSend{hook: connected, isNotification: true, code: codes.InvalidArgument, retries: 2}, 1, 0},
 		"an early notification meets an outage": {
-			failedSend{hook: connected, early: true, cause: causeOutage, code: codes.Unknown}, unlimited, 0,
+			failedSend{hook: connected, isNotification: true, cause: causeOutage, code: codes.Unknown}, unlimited, 0,
 		},
-		"an early notification is unprocessed": {failedSend{hook: connected, early: true, cause: causeUnsent}, unlimited, unlimited},
+		"an early notification is unprocessed": {failedSend{hook: connected, isNotification: true, cause: causeUnsent}, unlimited, unlimited},
 	} {
-		var s sends
+		var s sendCounts
 		sent, returned := 0, 0
 		for v := (retryDecision{again: true}); v.again && sent < unlimited; sent++ {
 			s.counted++
-			if s, v = retry(s, c.failedSend); !v.avoid {
+			if s, v = decideRetry(s, c.failedSend); !v.avoid {
 				returned++
 			}
 		}
@@ -74,35 +74,35 @@ func TestHowOftenACallIsSent(t *testing.T) {
 func TestFailuresOfDifferentKindsShareTheirCounts(t *testing.T) {
 	const login = hook.ClientAuthenticate
 	for name, c := range map[string]struct {
-		before sends
+		before sendCounts
 		failedSend
-		after sends
+		after sendCounts
 		again bool
 	}{
 		"an unprocessed send uses up no retry": {
-			sends{counted: 2}, failedSend{hook: hook.MessagePublish, cause: causeUnsent}, sends{counted: 1, unprocessed: 1, repeatable: true}, true,
+			sendCounts{counted: 2}, failedSend{hook: hook.MessagePublish, cause: causeUnsent}, sendCounts{counted: 1, unprocessed: 1, repeatable: true}, true,
 		},
 		"a message that may have been processed is no longer repeatable": {
-			sends{counted: 1, repeatable: true}, failedSend{hook: hook.MessagePublish, code: codes.Unavailable, retries: 1},
-			sends{counted: 1}, false,
+			sendCounts{counted: 1, repeatable: true}, failedSend{hook: hook.MessagePublish, code: codes.Unavailable, retries: 1},
+			sendCounts{counted: 1}, false,
 		},
 		"a hedge uses up a retry": {
-			sends{counted: 2}, failedSend{hook: login, code: codes.Unavailable, retries: 1}, sends{counted: 2, repeatable: true}, false,
+			sendCounts{counted: 2}, failedSend{hook: login, code: codes.Unavailable, retries: 1}, sendCounts{counted: 2, repeatable: true}, false,
 		},
 		"an outage restores the retries": {
-			sends{counted: 3, repeatable: true}, failedSend{cause: causeOutage, providers: 2}, sends{outages: 1, repeatable: true}, true,
+			sendCounts{counted: 3, repeatable: true}, failedSend{cause: causeOutage, providers: 2}, sendCounts{outages: 1, repeatable: true}, true,
 		},
 		"an outage does not repeat a message": {
-			sends{counted: 1}, failedSend{cause: causeOutage, providers: 2}, sends{outages: 1}, false,
+			sendCounts{counted: 1}, failedSend{cause: causeOutage, providers: 2}, sendCounts{outages: 1}, false,
 		},
 		"each provider allows one more outage": {
-			sends{outages: 4, repeatable: true}, failedSend{cause: causeOutage, providers: 2}, sends{outages: 5, repeatable: true}, true,
+			sendCounts{outages: 4, repeatable: true}, failedSend{cause: causeOutage, providers: 2}, sendCounts{outages: 5, repeatable: true}, true,
 		},
 		"outages are limited": {
-			sends{outages: 5, repeatable: true}, failedSend{cause: causeOutage, providers: 2}, sends{outages: 6, repeatable: true}, false,
+			sendCounts{outages: 5, repeatable: true}, failedSend{cause: causeOutage, providers: 2}, sendCounts{outages: 6, repeatable: true}, false,
 		},
 	} {
-		if after, v := retry(c.before, c.failedSend); after != c.after || v.again != c.again {
+		if after, v := decideRetry(c.before, c.failedSend); after != c.after || v.again != c.again {
 			t.Errorf("%s: got %+v and %+v, want %+v and again: %v", name, after, v, c.after, c.again)
 		}
 	}

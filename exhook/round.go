@@ -14,7 +14,7 @@ type round struct {
 	totalLoad        int
 	totalTime        time.Duration
 	minDelay         time.Duration
-	minAllowed       time.Duration // The shortest timeout of a call.
+	minTimeout       time.Duration
 	decidingCalls    int           // The calls whose response EMQX acts on.
 	expiredCalls     int           // Those of them that have expired.
 	leastDelayedTime time.Duration // The duration of the call with minDelay.
@@ -25,20 +25,21 @@ const (
 	// last long enough that a short stall does not delay all of them.
 	roundCalls = 12
 	roundTime  = 100 * time.Millisecond
-	// While a provider is overloaded, its limit is enforced, and few calls may pass. After enforcedRoundTime, a round then needs fewer calls.
+	// The limit is enforced only while the provider is overloaded. Calls can be rare then, so a round that has lasted enforcedRoundTime
+	// needs fewer of them.
 	enforcedRoundCalls = 3
 	enforcedRoundTime  = time.Second
 	// Calls expire in bursts. To measure their true proportion, a round with expired calls lasts at least expiryRoundTime.
 	expiryRoundTime = time.Second
 
-	// toleratedDelay is the normal value of [measurement.tolerance]. A login makes up to five calls, and each may be delayed that much.
+	// toleratedDelay is the normal value of [measurement.tolerance]. It adds up over a login's calls, at most five.
 	toleratedDelay    = 250 * time.Millisecond
 	minToleratedDelay = 50 * time.Millisecond
 )
 
 func (r *round) add(now time.Time, s sample, delay time.Duration) {
 	if r.calls == 0 {
-		r.began, r.minDelay, r.minAllowed = now, delay, s.allowed
+		r.began, r.minDelay, r.minTimeout = now, delay, s.timeout
 	}
 	r.calls++
 	r.totalLoad += s.load
@@ -46,8 +47,8 @@ func (r *round) add(now time.Time, s sample, delay time.Duration) {
 	if delay <= r.minDelay {
 		r.minDelay, r.leastDelayedTime = delay, s.took
 	}
-	r.minAllowed = min(r.minAllowed, s.allowed)
-	if classOf(s.hook) == notifying {
+	r.minTimeout = min(r.minTimeout, s.timeout)
+	if limitClassOf(s.hook) == otherHookClass {
 		return
 	}
 	r.decidingCalls++
@@ -56,10 +57,10 @@ func (r *round) add(now time.Time, s sample, delay time.Duration) {
 	}
 }
 
-// complete reports whether the round has enough calls and time to be measured. enforced is [limit].enforced.
-func (r *round) complete(now time.Time, enforced bool) bool {
+// complete reports whether the round has enough calls and time to be measured.
+func (r *round) complete(now time.Time, limitEnforced bool) bool {
 	age := now.Sub(r.began)
-	if enforced && age >= enforcedRoundTime {
+	if limitEnforced && age >= enforcedRoundTime {
 		return r.calls >= enforcedRoundCalls
 	}
 	if r.expiredCalls > 0 && age < expiryRoundTime {
@@ -68,7 +69,7 @@ func (r *round) complete(now time.Time, enforced bool) bool {
 	if r.calls < roundCalls || age < roundTime {
 		return false
 	}
-	return enforced || age >= r.measure().workTime()/2 // Slow calls vary more, and so need a longer round.
+	return limitEnforced || age >= r.measure().workTime()/2 // Slow calls vary more, and so need a longer round.
 }
 
 func (r *round) measure() measurement {
@@ -77,7 +78,7 @@ func (r *round) measure() measurement {
 		load:        float64(r.totalLoad) / float64(r.calls),
 		took:        max(r.totalTime/time.Duration(r.calls), time.Millisecond),
 		delay:       max(r.minDelay, 0),
-		allowed:     r.minAllowed,
+		timeout:     r.minTimeout,
 		mostExpired: 2*r.expiredCalls > r.decidingCalls,
 		spread:      r.totalTime/time.Duration(r.calls) - r.leastDelayedTime,
 	}
@@ -89,7 +90,7 @@ type measurement struct {
 	load        float64       // The average number of calls in flight.
 	took        time.Duration // The average duration of a call.
 	delay       time.Duration // The smallest delay, which is taken as the queueing time.
-	allowed     time.Duration // The shortest timeout of a call.
+	timeout     time.Duration // The shortest timeout of a call.
 	mostExpired bool          // Most of the calls whose response EMQX acts on have expired.
 	spread      time.Duration // How much longer the average call took than the one with the least delay.
 }
@@ -97,15 +98,17 @@ type measurement struct {
 // workTime is the average time of a call without the queue.
 func (m measurement) workTime() time.Duration { return m.took - m.delay }
 
-// tolerance is the longest delay that does not count as congestion. It is higher for slow or widely varying calls, and lower for calls
-// that have little time to spare before their timeout.
+// tolerance is the longest delay that does not count as congestion.
 func (m measurement) tolerance() time.Duration {
-	spare := m.allowed - m.workTime()
-	return min(max(toleratedDelay, m.workTime()/2, m.spread*3/2), max(spare/2, minToleratedDelay))
+	forSlowCalls, forVaryingCalls := m.workTime()/2, m.spread*3/2
+	wanted := max(toleratedDelay, forSlowCalls, forVaryingCalls)
+	spareBeforeTimeout := m.timeout - m.workTime()
+	affordable := max(spareBeforeTimeout/2, minToleratedDelay)
+	return min(wanted, affordable)
 }
 
 // targetTime is the call duration that a reduced limit aims at: the work plus a short queue. It counts only 7/8 of workTime, because
-// workTime may be too high. That happens if the baseline was measured while other processes kept a queue at the provider.
+// workTime may be too high. That happens if the baseline was measured while other mqedge processes kept a queue at the provider.
 func (m measurement) targetTime() time.Duration {
 	return m.workTime()*7/8 + min(toleratedDelay, m.tolerance())/2
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Run keeps the endpoints connected and writes the state file and the log, until ctx ends. Then it closes the
+// Run keeps the providers (gRPC servers) connected and writes the state file and the log, until ctx ends. Then it closes the
 // connections, and returns when all of its goroutines have ended.
 func (u *Upstream) Run(ctx context.Context) {
 	var working, writing sync.WaitGroup
@@ -21,9 +21,10 @@ func (u *Upstream) Run(ctx context.Context) {
 	writing.Go(func() { u.stateFile.run(finished) })
 	u.restoreState()
 
-	pacer, changed := u.providers.pacer, u.providers.pool.Changed()
+	pacer, changed := u.providers.tickPacer, u.providers.pool.Changed()
 	u.do(u.tick)
-	working.Go(func() { pacer.Run(ctx, func() { u.loop.Do(func(*grpcrelay.Group) { u.tick() }) }) })
+	postTick := func() { u.loop.Do(func(*grpcrelay.Group) { u.tick() }) } // u.do would request another tick each time.
+	working.Go(func() { pacer.Run(ctx, postTick) })
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -35,10 +36,11 @@ func (u *Upstream) Run(ctx context.Context) {
 		}
 	}
 	stopped := make(chan struct{})
-	if u.do(func() {
+	loopRunning := u.do(func() {
 		u.stop()
 		close(stopped)
-	}) {
+	})
+	if loopRunning {
 		<-stopped
 	}
 	working.Wait()
@@ -46,7 +48,7 @@ func (u *Upstream) Run(ctx context.Context) {
 	writing.Wait()
 }
 
-// tick does the periodic work: it connects providers (gRPC servers), runs retries and timeouts, and publishes the status. It runs every
+// tick does the periodic work: it connects providers, runs retries and timeouts, and publishes the status. It runs every
 // 100 ms after a call or a change until the upstream is settled, and otherwise at [beat.IdleInterval].
 func (u *Upstream) tick() {
 	now := time.Now()
@@ -54,13 +56,13 @@ func (u *Upstream) tick() {
 	u.providers.syncEndpoints(now, len(u.nodes.slots))
 	u.providers.syncDrains()
 	for _, p := range u.providers.all {
-		// A provider at its concurrency limit causes no queue if others take its calls. The limit still counts as being in use.
-		full := p.hookCalls >= p.limit.size
-		p.limit.tick(now, full || u.dispatcher.hasQueuedHooks())
+		// A concurrency limit is lifted when it has not been needed for a while.
+		limitNeeded := p.hookCallsInFlight >= p.limit.size || u.dispatcher.hasQueuedHooks()
+		p.limit.tick(now, limitNeeded)
 		u.loader.sendUnloads(p, now)
-		if u.providers.maintain(p, now) {
-			u.loader.loadAll(p, now) // Retries each OnProviderLoaded that has failed.
-			u.loader.beginTrial(p)
+		if usable := u.providers.maintainConnection(p, now); usable {
+			u.loader.sendDueLoads(p, now) // Retries each OnProviderLoaded that has failed.
+			u.loader.beginTrialIfDue(p)   // Tests an ejected provider.
 		}
 	}
 	if !u.providers.stopping {
@@ -68,19 +70,19 @@ func (u *Upstream) tick() {
 	}
 	u.loader.answerReadyLoads()
 	u.notifications.tick(now)
-	u.dispatcher.expireForHandover()
-	u.dispatcher.longLogins = u.providers.hasLongLogins()
-	u.dispatcher.lateLogins.tick(now)
+	u.dispatcher.expireForHandover() // Fails queued calls that hold up an upgrade.
+	u.dispatcher.multiHookLogins = u.providers.hasMultiHookLogins()
+	u.dispatcher.lateLogins.tick(now) // Forgets logins whose calls expired a while ago.
 	u.saveState()
 	u.publishStatus(now)
-	u.dispatcher.sendWaiting(true)
+	u.dispatcher.sendWaiting(evenIfFull)
 	if !u.settled() {
-		u.providers.pacer.RequestTick()
+		u.providers.tickPacer.RequestTick()
 	}
 }
 
-// settled reports whether ticks may slow down: there are no calls or notifications, every provider has answered OnProviderLoaded, and no
-// EMQX node's connection is being watched for a close right after OnProviderLoaded (see node.loadConn).
+// settled reports whether ticks may slow down: no call is in progress or undelivered, every provider has answered OnProviderLoaded, and no
+// EMQX node is being watched to see whether it has received its hooks.
 func (u *Upstream) settled() bool {
 	return u.dispatcher.calls == 0 && u.notifications.length == 0 &&
 		!slices.ContainsFunc(u.status.Load().Providers, func(p ProviderStatus) bool { return !p.Loaded }) &&
@@ -91,7 +93,7 @@ func (u *Upstream) settled() bool {
 func (u *Upstream) stop() {
 	u.notifications.dropAll()
 	u.providers.close()
-	u.notifications.releaseAll() // Only now, because close ends the notifications in flight.
+	u.notifications.releaseMemory() // Only now, because close ends the notifications in flight.
 	u.saveState()
 	u.publishStatus(time.Now())
 }
@@ -104,7 +106,7 @@ func (u *Upstream) dial(ctx context.Context, d dialRequest) {
 	if err == nil {
 		changed := func(conn *grpcrelay.Provider) {
 			if u.providers.connectionChanged(d.provider, conn) {
-				u.loader.loadAll(d.provider, time.Now())
+				u.loader.sendDueLoads(d.provider, time.Now())
 			}
 		}
 		o := grpcrelay.ProviderOptions{TLS: d.settings.TLS, Authority: d.settings.Authority(d.provider.addr), Changed: changed}
@@ -160,8 +162,8 @@ func (u *Upstream) saveState() {
 	}
 }
 
-// Deliver waits until every notification (an early-acknowledged call) has been sent; some may still be in flight. Calls are served
-// meanwhile. It returns ctx's error if ctx ends first.
+// Deliver waits until the event loop has sent every notification (a call that mqedge has answered itself). Some may still be in flight.
+// Calls are served meanwhile. It returns ctx's error if ctx ends first.
 func (u *Upstream) Deliver(ctx context.Context) error {
 	if u.await(ctx, u.notifications.allSent) {
 		return nil

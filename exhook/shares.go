@@ -4,7 +4,8 @@ import "github.com/mqedge/mqedge/balancer"
 
 // gRPC calls that no provider (hook server) can take yet wait in queues, one for each [priority]. This file keeps the higher priorities
 // from starving the lower ones. Each priority except priorityLateLogin is guaranteed a share of a provider's calls in flight; see
-// [priority.share]. The steps of a login have one share together, and so form a share group. Every other priority is a group by itself.
+// [priority.share]. The priorities of a login (connect, authenticate and session) form a group with one share. Every other priority is a
+// group by itself.
 //
 // A provider has two bounds: an adaptive [limit], and a fixed capacity that HTTP/2 streams, MaxConnections and [Limits] set. A call within
 // its share may exceed the adaptive limit, but never the capacity. If the highest priority took all free capacity, no share could be
@@ -18,13 +19,13 @@ func (c capacity) cappedBy(bound, used int) capacity {
 }
 
 // capacity returns the fixed capacity of a ready provider for a class of calls.
-func (s *providerSet) capacity(p *provider, c class) capacity {
+func (s *providerSet) capacity(p *provider, c limitClass) capacity {
 	fixed := capacity{total: p.conn.InFlight() + p.conn.FreeStreams(), free: p.conn.FreeStreams()}
 	if p.maxCalls > 0 {
 		fixed = fixed.cappedBy(p.maxCalls, p.inFlight())
 	}
-	if c != general {
-		fixed = fixed.cappedBy(s.rules.maxInFlight[c], p.byClass[c])
+	if c != nonHookClass {
+		fixed = fixed.cappedBy(s.rules.maxInFlight[c], p.inFlightByClass[c])
 	}
 	return fixed
 }
@@ -40,15 +41,15 @@ func (s *providerSet) belowShare(p *provider, prio priority, waiting int) bool {
 		usable.total = min(usable.total, p.limit.size)
 	}
 	scarce := usable.free > 0 && usable.free <= waiting
-	return scarce && p.byShareGroup[prio.shareGroup()] < prio.share(usable.total)
+	return scarce && p.inFlightByGroup[prio.group()] < prio.share(usable.total)
 }
 
-// sendShares sends queued calls of the priorities that are below their share. It serves the share groups round-robin, because a provider
-// with little capacity cannot hold all shares at once.
-func (d *dispatcher) sendShares() {
-	for misses := 0; misses < int(priorities) && d.waitingCalls() > 0; {
-		d.lastShareGroup = (d.lastShareGroup + 1) % priorities
-		if d.sendForGroup(d.lastShareGroup) {
+// sendGuaranteedShares sends queued calls of the priorities that are below their share. It serves the groups round-robin, because a
+// provider with little capacity cannot hold all shares at once.
+func (d *dispatcher) sendGuaranteedShares() {
+	for misses := 0; misses < int(numPriorities) && d.waitingCalls() > 0; {
+		d.lastGroupServed = (d.lastGroupServed + 1) % numPriorities
+		if d.sendForGroup(d.lastGroupServed) {
 			misses = 0
 		} else {
 			misses++
@@ -56,10 +57,10 @@ func (d *dispatcher) sendShares() {
 	}
 }
 
-// sendForGroup sends one call from the queues of a share group, and reports whether it has done so.
+// sendForGroup sends one call from the queues of a group, and reports whether it has done so.
 func (d *dispatcher) sendForGroup(group priority) bool {
-	for _, p := range order(d.longLogins) {
-		if p.shareGroup() == group && d.sendForShare(p) {
+	for _, p := range servingOrder(d.multiHookLogins) {
+		if p.group() == group && d.sendForShare(p) {
 			return true
 		}
 	}
@@ -68,7 +69,7 @@ func (d *dispatcher) sendForGroup(group priority) bool {
 
 // sendForShare sends the next call of a priority to a provider at which that priority is below its share. It reports success.
 func (d *dispatcher) sendForShare(prio priority) bool {
-	if prio == priorityAcknowledged {
+	if prio == priorityNotification {
 		return d.notifications.sendForShare(d.waitingCalls())
 	}
 	q := &d.waiting[prio]
@@ -86,7 +87,7 @@ func (d *dispatcher) sendForShare(prio priority) bool {
 
 // sendForShare is like [dispatcher.sendForShare], for the next notification, which is a call that mqedge has already acknowledged.
 func (ns *notificationQueue) sendForShare(waiting int) bool {
-	q := ns.ready.first
+	q := ns.ready.first // Each MQTT client has its own queue.
 	if q == nil || ns.hold.applies(q.key) {
 		return false
 	}
@@ -104,7 +105,7 @@ func (ns *notificationQueue) sendForShare(waiting int) bool {
 
 // pickForShare is like pick, but a provider counts as busy unless belowShare is true for it.
 func (s *providerSet) pickForShare(need *requirements, waiting int) (*provider, balancer.Lease, availability) {
-	claim := *need
-	claim.competingCalls = waiting
-	return s.pick(&claim, true)
+	stricter := *need
+	stricter.competingCalls = waiting
+	return s.pick(&stricter, allowUnhealthy)
 }

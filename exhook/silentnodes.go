@@ -19,20 +19,20 @@ const (
 
 // silentSince returns when the node last loaded or called its hooks. Older state files lack that time, so addedAt stands in.
 func (n *node) silentSince() time.Time {
-	if n.observedAt.IsZero() {
+	if n.hookStateSeenAt.IsZero() {
 		return n.addedAt
 	}
-	return n.observedAt
+	return n.hookStateSeenAt
 }
 
 // saveLastCalls keeps the state file current enough that a busy node does not seem silent after a restart.
 func (r *nodeRegistry) saveLastCalls() {
-	outdated := slices.ContainsFunc(r.all, func(n *node) bool { return n.observedAt.Sub(n.savedObservedAt) > saveCallsEvery })
+	outdated := slices.ContainsFunc(r.all, func(n *node) bool { return n.hookStateSeenAt.Sub(n.savedSeenAt) > saveCallsEvery })
 	if !outdated {
 		return
 	}
 	for _, n := range r.all {
-		n.savedObservedAt = n.observedAt
+		n.savedSeenAt = n.hookStateSeenAt
 	}
 	r.stateChanged()
 }
@@ -40,7 +40,7 @@ func (r *nodeRegistry) saveLastCalls() {
 // forgetSilent drops the nodes that have made no call for maxSilence. It keeps nodes that lack their hooks, because those cannot make
 // calls. It also keeps the most recently active node: mqedge needs one OnProviderLoaded request to ask hook servers for their hooks.
 func (r *nodeRegistry) forgetSilent(now time.Time) {
-	withHooks := slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool { return n.hooks == HooksMissing })
+	withHooks := slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool { return n.hookState == HooksMissing })
 	if len(withHooks) == 0 {
 		return
 	}

@@ -5,17 +5,18 @@ import "time"
 // StallTime is how long calls must wait without any progress until [Status].Stalled is set.
 const StallTime = 30 * time.Second
 
-// stall detects a stuck upstream: gRPC calls are queued, but no call begins or ends at any provider (gRPC server). For example, endless
-// streams may have used up max_connections. It watches the providers' counters, because each queued call may give up after a few seconds.
-type stall struct {
+// stallDetector detects a stuck upstream: gRPC calls are queued, but no call begins or ends at any provider (gRPC server). For example,
+// endless streams may have used up max_connections. It watches the providers' counters, because each queued call may give up after a few
+// seconds.
+type stallDetector struct {
 	sent                uint64    // The calls sent to all providers so far.
 	inFlight            int       // The calls in flight at all providers.
 	firstWait, lastWait time.Time // When queued calls were first and last seen since those numbers changed.
 }
 
 // observe takes each new status, and reports whether the upstream is stalled.
-func (s *stall) observe(now time.Time, status *Status) bool {
-	var current stall
+func (s *stallDetector) observe(now time.Time, status *Status) bool {
+	var current stallDetector
 	for i := range status.Providers {
 		current.sent += status.Providers[i].Calls
 		current.inFlight += status.Providers[i].InFlight

@@ -24,11 +24,14 @@ type unsavedState struct {
 	state hook.State
 }
 
-// save schedules a write, which replaces any pending one. If file is "", it only cancels the pending write and its retries.
+// save schedules a write, which replaces any pending one.
 func (w *stateWriter) save(file string, state hook.State) {
 	w.unsaved.Store(&unsavedState{file, state})
 	beat.Wake(w.wake)
 }
+
+// cancel drops the pending write and its retries.
+func (w *stateWriter) cancel() { w.save("", hook.State{}) }
 
 // run writes at most once a second, and a last time when finished is closed.
 func (w *stateWriter) run(finished <-chan struct{}) {
@@ -45,7 +48,8 @@ func (w *stateWriter) run(finished <-chan struct{}) {
 			err = s.state.Save(s.file)
 		}
 		text := ""
-		if w.problem.Set(err) != nil {
+		w.problem.Set(err)
+		if err != nil {
 			w.unsaved.CompareAndSwap(nil, s) // The state may not change again for months, so try again after the pause.
 			if text = err.Error(); text != lastError {
 				w.log.write(slog.LevelError, text)

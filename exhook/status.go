@@ -22,22 +22,23 @@ type Status struct {
 	Hooks        []HookStatus     `json:"hooks"`         // The hooks that were called or registered.
 	Drift        []DriftStatus    `json:"drift"`         // The nodes whose loaded hooks differ from the registered ones.
 	Waiting      int              `json:"waiting"`       // calls that wait for a provider
-	EarlyWaiting int              `json:"early_waiting"` // calls that mqedge has acknowledged to EMQX, but not delivered yet
-	Queues       []QueueStatus    `json:"queues"`        // In order of priority. A large early_ack queue is measured only once a second.
+	EarlyWaiting int              `json:"early_waiting"` // Undelivered notifications: calls that mqedge has answered itself.
+	Queues       []QueueStatus    `json:"queues"`        // In order of priority. A large queue of notifications is measured once a second.
 
 	Relay grpcrelay.Stats `json:"-"` // Counts of refused calls and of clients' protocol errors.
 	// Stalled is true if calls have waited for [StallTime], and none has begun or ended at a provider meanwhile.
 	Stalled bool `json:"-"`
-	// Unserved has the configured hooks that no provider registers. It lists only hooks whose response EMQX acts on.
+	// Unserved has the hooks in mqedge's configuration that no provider registers. It lists only hooks whose response EMQX acts on.
 	Unserved []hook.Hook `json:"-"`
 
-	expiredOthers uint64
-	backlog       backlog
-	callsByLabel  map[string]uint64 // See Stats.Nodes.
-	observations  []Observation
-	checks        clientChecks
+	expiredNonHooks  uint64
+	backlog          backlogStatus
+	callsByNodeLabel map[string]uint64
+	observations     []Observation // Whether each node has its hooks.
+	clientChecks     clientChecks
 }
 
+// ProviderStatus describes one provider.
 type ProviderStatus struct {
 	Address   string   `json:"-"`
 	Connected bool     `json:"connected"`
@@ -55,21 +56,22 @@ type ProviderStatus struct {
 	Since time.Time `json:"-"` // When Connected last changed.
 	// ConnectError is why it is not connected, formatted by [balancer.Describe], or "".
 	ConnectError string `json:"-"`
-	// LacksService is true if it responds to a node's OnProviderLoaded with UNIMPLEMENTED or 404.
+	// LacksService is true if it responds to OnProviderLoaded with UNIMPLEMENTED or 404. Each ExHook version is its own gRPC service.
 	LacksService bool `json:"-"`
 
 	specs [hook.V3 + 1][]hook.Spec // what Hooks describes, by version
 }
 
+// NodeStatus describes one EMQX node.
 type NodeStatus struct {
 	Node     string `json:"name"`
 	Version  string `json:"version"`
 	Cluster  string `json:"cluster"`
 	Protocol string `json:"protocol"`  // The ExHook version of its calls, such as "emqx.exhook.v2".
-	CalledAs string `json:"called_as"` // The version in which providers get those calls.
+	CalledAs string `json:"called_as"` // The version in which providers get those calls, after any conversion.
 	Calls    uint64 `json:"calls"`
 
-	Hooks  NodeHooks `json:"hooks"`
+	Hooks  NodeHooks `json:"hooks"`  // A state, such as "loaded".
 	Reason string    `json:"reason"` // Why the node's hooks are missing or partial.
 }
 
@@ -83,7 +85,7 @@ type DriftStatus struct {
 func (u *Upstream) Status() *Status {
 	s := *u.status.Load()
 	s.Hooks = u.stats.hooks(s.Providers)
-	s.expiredOthers = u.stats.expiredOthers.Load()
+	s.expiredNonHooks = u.stats.expiredNonHooks.Load()
 	return &s
 }
 
@@ -99,11 +101,11 @@ func (u *Upstream) publishStatus(now time.Time) {
 	}
 	s.EarlyWaiting = u.notifications.length
 	s.Waiting = u.dispatcher.waitingCalls()
-	s.backlog = u.notifications.backlog(now, u.status.Load().backlog)
+	s.backlog = u.notifications.measureBacklog(now, u.status.Load().backlog)
 	s.Queues = u.dispatcher.queues(s.backlog.QueueStatus)
-	s.observations, s.checks = u.hooks.observations()
-	s.callsByLabel = u.nodes.labels.update(now, nodes)
-	notUnloaded := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
+	s.observations, s.clientChecks = u.hooks.observations()
+	s.callsByNodeLabel = u.nodes.labels.update(now, nodes)
+	notUnloaded := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.unloaded() })
 	for _, p := range u.providers.all {
 		status := p.status(notUnloaded, now)
 		status.addReason(u.providers.standbyReason(p, notUnloaded))
@@ -139,22 +141,22 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 		s.ConnectError = balancer.Describe(p.err)
 	}
 	for _, n := range nodes {
-		nodeLoad := p.loads[n.slot]
-		if nodeLoad.state == loadSucceeded {
+		hookLoad := p.hookLoads[n.slot]
+		if hookLoad.state == loadSucceeded {
 			s.Nodes = append(s.Nodes, n.broker.Node)
 		}
-		s.addReason(nodeLoad.problem)
-		s.LacksService = s.LacksService || nodeLoad.lacksVersion
-		if nodeLoad.state == loadInFlight {
+		s.addReason(hookLoad.problem)
+		s.LacksService = s.LacksService || hookLoad.lacksVersion
+		if hookLoad.state == loadInFlight {
 			s.addReason(waitsForLoaded)
 		}
 	}
 	s.Loaded = p.ready && len(s.Nodes) == len(nodes)
 	for v := hook.V1; v <= hook.V3; v++ {
-		if p.serves(v) {
+		if p.hasRegistered(v) {
 			s.specs[v] = p.specs[v]
 			for _, name := range describeHooks(p.specs[v]) {
-				if text := p.versions.calledAs(v).String() + " " + name; !slices.Contains(s.Hooks, text) {
+				if text := p.versions.negotiatedFor(v).String() + " " + name; !slices.Contains(s.Hooks, text) {
 					s.Hooks = append(s.Hooks, text)
 				}
 			}

@@ -19,9 +19,10 @@ import (
 //  2. It answers idempotent hooks, one at a time. If it fails or is slow, another provider answers the client.
 //  3. It answers any hooks, one at a time.
 //
-// A single failure ejects it again. These restrictions do not apply to calls that no other provider can take.
+// It gets no retries of other providers' calls, and a single failure ejects it again. These restrictions do not apply to calls that no
+// other provider can take.
 type trial struct {
-	active   bool
+	active   bool // Steps 2 and 3 apply.
 	began    time.Time
 	answered int
 }
@@ -36,7 +37,7 @@ const (
 	minTrialHedge = 200 * time.Millisecond
 )
 
-func (t *trial) begin() { *t = trial{active: true, began: time.Now()} }
+func (t *trial) activate() { *t = trial{active: true, began: time.Now()} }
 
 // includes reports whether a call that has just ended was sent during the trial. took is the call's duration.
 func (t *trial) includes(took time.Duration) bool {
@@ -58,18 +59,20 @@ func (t *trial) reason() string {
 	return fmt.Sprintf("on trial after an ejection: %d of %d calls answered", t.answered, trialCalls)
 }
 
-// beginTrial runs step 1 if the pool says that a trial is due, which happens at most once per fail_timeout.
-func (l *loader) beginTrial(p *provider) {
-	if l.rules.Hooks == nil || p.trialNode != nil || p.conn.FreeStreams() == 0 {
+// beginTrialIfDue runs step 1 if the pool says that a trial is due, which happens at most once per fail_timeout.
+func (l *loader) beginTrialIfDue(p *provider) {
+	step1InFlight := p.trialNode != nil
+	if l.rules.Hooks == nil || step1InFlight || p.conn.FreeStreams() == 0 {
 		return
 	}
 	lease, due := l.providers.pool.TakeTrial(p.id)
 	if !due {
 		return
 	}
-	at := slices.IndexFunc(l.nodes.all, func(n *node) bool { return n.unloadedAt.IsZero() && p.unloads[n.broker.Node] == nil })
+	repeatable := func(n *node) bool { return !n.unloaded() && p.unloads[n.broker.Node] == nil }
+	at := slices.IndexFunc(l.nodes.all, repeatable)
 	if at < 0 { // No EMQX node has an OnProviderLoaded that could be repeated, so skip step 1.
-		p.trial.begin()
+		p.trial.activate()
 		lease.Done(balancer.Served)
 		return
 	}
@@ -77,8 +80,8 @@ func (l *loader) beginTrial(p *provider) {
 	p.trialNode = n
 	err := l.call(p, n, hook.ProviderLoaded, n.request, func(r grpcrelay.Response) {
 		p.trialNode = nil
-		p.releaseUnload(n)
-		p.trial.begin()
+		p.releaseUnload(n) // The node's OnProviderUnloaded may have waited for this call.
+		p.trial.activate() // Even after a failure, which does not end the ejection.
 		if r.Code == codes.OK || r.Code == codes.Unimplemented {
 			lease.Done(balancer.Served)
 			return
@@ -87,7 +90,7 @@ func (l *loader) beginTrial(p *provider) {
 	})
 	if err != nil {
 		p.trialNode = nil
-		lease.Done(balancer.Broken)
+		lease.Done(healthUnchanged)
 	}
 }
 
@@ -95,9 +98,9 @@ func (l *loader) beginTrial(p *provider) {
 func (p *provider) trialAdmits(need *requirements) bool {
 	t := &p.trial
 	switch {
-	case !t.active || need.hook == hook.None:
+	case !t.active || !need.isHook():
 		return true
-	case p.hookCalls > 0 || len(need.tried) > 0:
+	case p.hookCallsInFlight > 0 || len(need.tried) > 0:
 		return false
 	case idempotent(need.hook) || t.answered >= idempotentTrialCalls || time.Since(t.began) > maxIdempotentWait:
 		return true

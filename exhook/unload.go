@@ -32,25 +32,26 @@ func (l *loader) handleProviderUnloaded(rpc *grpcrelay.Call, m hook.Method, name
 	}
 	source := rpc.Source()
 	rpc.Reply([]byte(hook.EmptySuccess))
-	if n == nil {
+	if n == nil { // There are too many nodes, or the name is too long.
 		return
 	}
-	repeated := !n.unloadedAt.IsZero()
-	if l.nodes.hooksUnloaded(n, source); repeated {
+	repeated := n.unloaded()
+	l.nodes.recordUnload(n, source)
+	if repeated {
 		return
 	}
 	now := time.Now()
 	l.log.add(slog.LevelInfo, "an EMQX node is unloading its hooks", "node", n.broker.Node)
 	for _, p := range l.providers.all {
 		// A provider that is reconnecting may have received OnProviderLoaded on its previous connection.
-		knowsNode := p.loads[n.slot].state != loadNotSent || !p.ready && p.serves(l.rules.loadedAs(n.version))
+		knowsNode := p.hookLoads[n.slot].state != loadNotSent || !p.ready && p.hasRegistered(l.rules.preferredVersion(n.version))
 		if !knowsNode || p.unloads[n.broker.Node] != nil {
 			continue
 		}
 		if p.unloads == nil {
 			p.unloads = make(map[string]*unload)
 		}
-		held := p.loads[n.slot].state == loadInFlight || p.trialNode == n
+		held := p.hookLoads[n.slot].state == loadInFlight || p.trialNode == n // A [trial] repeats a node's OnProviderLoaded.
 		p.unloads[n.broker.Node] = &unload{node: n, request: request, expires: now.Add(unloadWait), held: held}
 		l.sendUnloads(p, now)
 	}
@@ -78,17 +79,18 @@ func (l *loader) sendUnloads(p *provider, now time.Time) {
 }
 
 func (l *loader) sendUnload(p *provider, name string, u *unload) {
-	if u.node.slot >= 0 {
-		p.loads[u.node.slot] = load{}
+	if !u.node.dropped() {
+		p.hookLoads[u.node.slot] = outgoingLoad{}
 	}
 	u.inFlight = true
 	err := l.call(p, u.node, hook.ProviderUnloaded, u.request, func(r grpcrelay.Response) {
-		if u.inFlight = false; r.Unprocessed {
+		u.inFlight = false
+		if r.Unprocessed {
 			return // the next tick sends it again
 		}
 		delete(p.unloads, name)
 		if p.ready && !p.removed {
-			l.loadAll(p, time.Now())
+			l.sendDueLoads(p, time.Now())
 		}
 	})
 	if err != nil {

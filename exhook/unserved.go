@@ -11,7 +11,7 @@ import (
 func (t *hookTable) unserved(nodes []*node) []hook.Hook {
 	var registered, listed []hook.Hook
 	for _, n := range nodes {
-		reg := &t.versions[t.rules.loadedAs(n.version)]
+		reg := &t.versions[t.rules.preferredVersion(n.version)]
 		if !reg.complete {
 			return nil
 		}

@@ -17,17 +17,17 @@ import (
 
 // Upstream balances gRPC calls across the endpoints of one pool, which are called providers.
 //
-// The work is done in an event loop, by the callbacks (events) of one [grpcrelay.Group]. These never overlap, and so need no locks. NodesOf
-// and AdoptNodes must be called from such an event. The other exported methods may be called from anywhere else.
+// The work is done in one event loop, and so needs no locks. Call NodesOf and AdoptNodes inside that loop, and the other exported methods
+// outside it.
 type Upstream struct {
 	name           string
 	hooksAware     bool // Settings.Hooks is set, so EMQX's ExHook calls get special handling.
 	loop           Loop
 	budget         *budget.Budget
-	observed       func() // see Options.Observed
+	onHooksChanged func() // Called when a node has lost or regained its hooks.
 	inheritedState []byte // Options.State; used by Run only
 
-	// Only the event loop uses these. Each component refers only to those above it.
+	// Only the event loop uses these. Each component refers only to those above it, except through callbacks.
 	group         *grpcrelay.Group // nil before Run
 	rules         *rules
 	nodes         *nodeRegistry
@@ -36,14 +36,14 @@ type Upstream struct {
 	loader        *loader
 	notifications *notificationQueue
 	dispatcher    *dispatcher
-	stall         stall
+	stall         stallDetector
 	stateChanged  bool            // since the state file was written
 	idleWaiters   []chan struct{} // closed when no call is in progress
 
 	// These are shared with other goroutines.
 	log       *eventLog
 	stateFile *stateWriter
-	long      *longCalls
+	longCalls *longCalls // The calls that seem to be streams.
 	stats     stats
 	status    atomic.Pointer[Status]
 }
@@ -53,22 +53,24 @@ func New(o Options, loop Loop) *Upstream {
 	r := newRules(o.Settings)
 	log := &eventLog{logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), upstream: o.Name, pool: o.Pool, lines: make(chan logLine, 256)}
 	u := &Upstream{
-		name: o.Name, hooksAware: o.Hooks != nil, loop: loop, budget: cmp.Or(o.Budget, budget.New()), observed: o.Observed, inheritedState: o.State,
+		name: o.Name, hooksAware: o.Hooks != nil, loop: loop, budget: cmp.Or(o.Budget, budget.New()),
+		onHooksChanged: o.Observed, inheritedState: o.State,
 		rules: r, log: log, stateFile: &stateWriter{log: log, wake: make(chan struct{}, 1)},
 	}
 	changed := func() { u.stateChanged = true }
-	u.long = &longCalls{upstream: o.Name, do: u.do, all: make(map[served.Conn]struct{})}
+	u.longCalls = &longCalls{upstream: o.Name, do: u.do, all: make(map[served.Conn]struct{})}
 	u.nodes = &nodeRegistry{log: log, stateChanged: changed}
 	u.hooks = &hookTable{rules: r, log: log, nodes: u.nodes, stateChanged: changed}
 	u.providers = &providerSet{
-		rules: r, log: log, pool: o.Pool, hooks: u.hooks, pacer: beat.NewPacer(tickEvery),
+		rules: r, log: log, pool: o.Pool, hooks: u.hooks, tickPacer: beat.NewPacer(tickEvery),
 		dials: make(chan dialRequest, 64), emptySince: time.Now(), connections: make(map[*grpcrelay.Provider]struct{}),
 	}
+	// The providers and the hook table must forget what they know of a node when it changes.
 	u.nodes.resetSlot = u.providers.resetSlot
-	u.nodes.missedLoad = u.hooks.forgetLatestResponse
+	u.nodes.onLoadElsewhere = u.hooks.forgetLastSent
 	u.loader = &loader{
 		rules: r, log: log, nodes: u.nodes, hooks: u.hooks, providers: u.providers,
-		pending: make(map[*grpcrelay.Call]*pendingLoad),
+		pending: make(map[*grpcrelay.Call]*incomingLoad),
 	}
 	u.notifications = &notificationQueue{
 		rules: r, stats: &u.stats, nodes: u.nodes, providers: u.providers, loader: u.loader,
@@ -76,17 +78,17 @@ func New(o Options, loop Loop) *Upstream {
 	}
 	u.dispatcher = &dispatcher{
 		rules: r, log: log, stats: &u.stats, nodes: u.nodes, providers: u.providers, loader: u.loader,
-		notifications: u.notifications, long: u.long, turnEnded: u.endTurn,
+		notifications: u.notifications, longCalls: u.longCalls, afterTurn: u.endTurn,
 	}
 	for v := hook.V1; v <= hook.V3; v++ {
 		u.nodes.byName[v] = make(map[string]*node)
 	}
-	u.hooks.assumeInterests()
+	u.hooks.updateAssumedHooks()
 	u.status.Store(newStatus(o.Name))
 	return u
 }
 
-// Relay returns the options for this upstream's [grpcrelay.Group]. The caller may fill in the unset fields.
+// Relay returns the options for creating this upstream's [grpcrelay.Group]. The caller may fill in the unset fields.
 func (u *Upstream) Relay() grpcrelay.Options {
 	// NeedsHeader is set because EMQX 4.3 to 5.0 overlook a trailers-only response, and wait for their whole timeout. Their calls can
 	// reach an upstream without Hooks too.
@@ -104,7 +106,7 @@ func (u *Upstream) Relay() grpcrelay.Options {
 // for hooks. That also applies in an upstream without Hooks, which may pass calls on to an upstream with Hooks.
 func isEssential(path string) bool {
 	m, known := hook.ParseMethod(path)
-	return known && (classOf(m.Hook) == deciding || m.Hook.Class() == hook.Loading)
+	return known && (limitClassOf(m.Hook) == authClass || m.Hook.Class() == hook.Loading)
 }
 
 // Configure replaces the settings. Connections, registered hooks and calls in progress stay.
@@ -119,10 +121,10 @@ func (u *Upstream) Configure(s Settings) {
 	u.do(func() {
 		old := *u.rules
 		*u.rules = *r
-		u.hooks.assumeInterests()
+		u.hooks.updateAssumedHooks()
 		u.stateChanged = u.stateChanged || r.stateFile != old.stateFile
 		if r.stateFile == "" && old.stateFile != "" {
-			u.stateFile.save("", hook.State{})
+			u.stateFile.cancel()
 		}
 		requestsDiffer := r.callAs != old.callAs || u.hooksAware && !r.Calls.Equal(old.Calls)
 		if requestsDiffer { // A provider may now respond differently to OnProviderLoaded.
@@ -131,7 +133,7 @@ func (u *Upstream) Configure(s Settings) {
 	})
 }
 
-// Drain waits until all acknowledged notifications are delivered and no call is in progress. Then it drains the connections to
+// Drain waits until no call is in progress, and those that mqedge has answered itself are delivered. Then it drains the connections to
 // providers. If ctx ends first, it returns ctx's error. The caller must have drained the connections of clients before.
 func (u *Upstream) Drain(ctx context.Context) error {
 	idle := make(chan struct{})
@@ -143,20 +145,20 @@ func (u *Upstream) Drain(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	u.do(u.providers.drain)
+	u.do(u.providers.closeGracefully)
 	return nil
 }
 
-// do runs f as an event of the group.
+// do runs f in the event loop, perhaps after returning. It returns false if the loop has ended.
 func (u *Upstream) do(f func()) bool {
 	return u.loop.Do(func(g *grpcrelay.Group) {
 		u.group = g
-		u.providers.wake()
+		u.providers.wake() // f may let queued calls through.
 		f()
 	})
 }
 
-// query returns the result of f, which runs as an event of the group. ok is false if the group or ctx ends first.
+// query returns the result of f, which runs in the event loop. ok is false if the loop or ctx ends first.
 func query[T any](ctx context.Context, u *Upstream, f func() T) (value T, ok bool) {
 	result := make(chan T, 1)
 	if ctx.Err() != nil || !u.do(func() { result <- f() }) {
@@ -170,7 +172,7 @@ func query[T any](ctx context.Context, u *Upstream, f func() T) (value T, ok boo
 	}
 }
 
-// await polls done, as an event of the group, until done returns true. It returns false if the group or ctx ends first.
+// await polls done in the event loop until it returns true. It returns false if the loop or ctx ends first.
 func (u *Upstream) await(ctx context.Context, done func() bool) bool {
 	const interval = 10 * time.Millisecond
 	for {
@@ -185,8 +187,9 @@ func (u *Upstream) await(ctx context.Context, done func() bool) bool {
 func (u *Upstream) endTurn() {
 	if u.nodes.hooksChanged { // Do not wait for the next tick, because clients would reach a node without hooks meanwhile.
 		u.nodes.hooksChanged = false
-		if u.publishStatus(time.Now()); u.observed != nil {
-			u.observed()
+		u.publishStatus(time.Now())
+		if u.onHooksChanged != nil {
+			u.onHooksChanged()
 		}
 	}
 	if len(u.idleWaiters) > 0 && u.dispatcher.calls == 0 && u.notifications.idle() && !u.providers.unloading() {

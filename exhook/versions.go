@@ -24,41 +24,41 @@ import (
 type versionState struct {
 	substitute  [hook.V3 + 1]bool      // Calls of this version must be converted for the provider.
 	succeededAt [hook.V3 + 1]time.Time // When a call that was sent in this version last succeeded.
-	rechecked   [hookSlots]bool        // UNIMPLEMENTED for this hook has caused a new negotiation. A success of the hook clears it.
+	rechecked   [maxHooks]bool         // UNIMPLEMENTED for this hook has caused a new negotiation. A success of the hook clears it.
 }
 
 func (s *versionState) isSubstitute(v hook.Version) bool { return s.substitute[v] }
 
-// calledAs returns the version in which the provider gets the calls of version v.
-func (s *versionState) calledAs(v hook.Version) hook.Version {
+// negotiatedFor returns the version in which the provider gets the calls of version v.
+func (s *versionState) negotiatedFor(v hook.Version) hook.Version {
 	if s.substitute[v] {
 		return v.Compatible()
 	}
 	return v
 }
 
-// alternative returns the version to try at a provider that lacks v. It returns false if v has no compatible version, as with v1, or if
+// compatibleVersion returns the version to try at a provider that lacks v. It returns false if there is none, as with v1, or if
 // Hooks.CallAs has turned negotiation off.
-func (r *rules) alternative(v hook.Version) (hook.Version, bool) {
+func (r *rules) compatibleVersion(v hook.Version) (hook.Version, bool) {
 	other := v.Compatible()
 	return other, r.callAs == 0 && other != v
 }
 
 // negotiate sends a node's OnProviderLoaded to a provider in the offered version, and does not wait for the response. Callers offer the
-// preferred version: Hooks.CallAs, or else the node's own. If the provider lacks that version, negotiate calls itself with the alternative.
+// preferred version: Hooks.CallAs, or else the node's own. If the provider lacks that version, negotiate calls itself with the other.
 //
 // Only the final response is passed to handleLoadResponse. An OnProviderUnloaded of the node waits until then; see releaseUnload.
 func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
-	conn, preferred, callAs := p.conn, l.rules.loadedAs(n.version), l.rules.callAs
+	conn, preferred, callAs := p.conn, l.rules.preferredVersion(n.version), l.rules.callAs
 	return l.callIn(p, hook.Method{Version: offered, Hook: hook.ProviderLoaded}, n.request, func(r grpcrelay.Response) {
 		// The response no longer applies if the connection was replaced, the node was forgotten, or a reload changed Hooks.CallAs.
-		if outdated := p.conn != conn || n.slot < 0 || callAs != l.rules.callAs; outdated {
+		if outdated := p.conn != conn || n.dropped() || callAs != l.rules.callAs; outdated {
 			p.releaseUnload(n)
 			return
 		}
 		// Other errors, such as a timeout, say nothing about the versions that the provider has.
 		lacksPreferred := offered == preferred && r.Code == codes.Unimplemented
-		if other, negotiable := l.rules.alternative(preferred); negotiable && lacksPreferred {
+		if other, negotiable := l.rules.compatibleVersion(preferred); negotiable && lacksPreferred {
 			err := l.negotiate(p, n, other)
 			if err == nil {
 				return
@@ -73,11 +73,11 @@ func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
 // recordVersion records the version in which a provider has accepted an OnProviderLoaded of version v. The caller must register the
 // provider's hooks next.
 func (l *loader) recordVersion(p *provider, v, accepted hook.Version) {
-	if p.versions.calledAs(v) == accepted {
+	if p.versions.negotiatedFor(v) == accepted {
 		return
 	}
 	p.versions.substitute[v] = accepted != v
-	p.interests[v] = nil // The valid hooks depend on the version, so even an unchanged list must be registered again.
+	p.wantedHooks[v] = nil // The valid hooks depend on the version, so even an unchanged list must be registered again.
 	l.log.add(slog.LevelInfo, "negotiated the ExHook protocol version with a hook server",
 		"endpoint", p.addr, "protocol", v.String(), "called_as", accepted.String())
 }
