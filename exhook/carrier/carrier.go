@@ -28,14 +28,14 @@ import (
 // Carrier serves the client connections of one upstream. The relay keeps it until Run has returned and its connections have ended.
 type Carrier struct {
 	*exhook.Upstream
-	budget    *budget.Budget
-	calls     *grpcrelay.Group
-	streams   relay.Group
-	clients   map[*downstream]bool            // Only the loop uses it.
-	handovers map[*downstream]pendingHandover // Only the loop uses it.
-	shutdowns []chan struct{}                 // Closed when no client is left. Non-nil from Shutdown on. Only the loop uses it.
-	pacer     *beat.Pacer
-	ticking   bool // A call of tick is pending. Only the loop uses it.
+	budget          *budget.Budget
+	grpcGroup       *grpcrelay.Group
+	loop            relay.Group
+	clients         map[*clientConn]bool            // Only the loop uses it.
+	handovers       map[*clientConn]pendingHandover // Only the loop uses it.
+	shutdownWaiters []chan struct{}                 // Closed when no client is left. Non-nil from Shutdown on. Only the loop uses it.
+	pacer           *beat.Pacer
+	ticking         bool // A call of tick is pending. Only the loop uses it.
 }
 
 // tickEvery is the interval at which deadlines are checked while there are calls. With the loop's own, slower ticks, the response to an
@@ -44,24 +44,24 @@ const tickEvery = 20 * time.Millisecond
 
 // New makes a carrier in the loop with this index. Its calls are charged to the budget of r. It starts nothing; call Run.
 func New(r *relay.Relay, loop int, o exhook.Options) *Carrier {
-	c := &Carrier{budget: r.Budget(), pacer: beat.NewPacer(tickEvery), clients: make(map[*downstream]bool), handovers: make(map[*downstream]pendingHandover)}
+	c := &Carrier{budget: r.Budget(), pacer: beat.NewPacer(tickEvery), clients: make(map[*clientConn]bool), handovers: make(map[*clientConn]pendingHandover)}
 	o.Budget = c.budget
 	c.Upstream = exhook.New(o, events{c})
 	options := c.Upstream.Relay()
 	options.Handler = dispatcher{options.Handler}
-	c.calls = grpcrelay.NewGroup(options)
-	c.streams = r.NewGroup(relay.GroupOptions{Loop: loop, Turn: c.endTurn})
+	c.grpcGroup = grpcrelay.NewGroup(options)
+	c.loop = r.NewGroup(relay.GroupOptions{Loop: loop, Turn: c.endTurn})
 	return c
 }
 
 func (c *Carrier) tick() {
-	c.calls.Tick(time.Now())
+	c.grpcGroup.Tick(time.Now())
 	c.ticking = false
 }
 
 // keepTicking requests another tick while the group has deadlines to check.
 func (c *Carrier) keepTicking() {
-	if !c.ticking && c.calls.Busy() {
+	if !c.ticking && c.grpcGroup.Busy() {
 		c.ticking = true
 		c.pacer.RequestTick()
 	}
@@ -69,13 +69,13 @@ func (c *Carrier) keepTicking() {
 
 // Run runs the upstream and checks the deadlines of its calls, until ctx ends. Meanwhile a part of the memory budget is reserved for hooks.
 func (c *Carrier) Run(ctx context.Context) {
-	defer c.streams.Release()
+	defer c.loop.Release()
 	defer c.budget.ReserveForHooks()()
 	var ticking sync.WaitGroup
 	defer ticking.Wait()
 	tickCtx, stop := context.WithCancel(context.Background())
 	defer stop()
-	ticking.Go(func() { c.pacer.Run(tickCtx, func() { c.streams.Do(c.tick) }) })
+	ticking.Go(func() { c.pacer.Run(tickCtx, func() { c.loop.Do(c.tick) }) })
 	c.Upstream.Run(ctx)
 }
 
@@ -83,8 +83,8 @@ func (c *Carrier) Run(ctx context.Context) {
 // the upstream. It returns ctx's error if that ends earlier.
 func (c *Carrier) Shutdown(ctx context.Context) error {
 	closed := make(chan struct{})
-	if !c.streams.Do(func() {
-		c.shutdowns = append(c.shutdowns, closed)
+	if !c.loop.Do(func() {
+		c.shutdownWaiters = append(c.shutdownWaiters, closed)
 		for d := range c.clients {
 			d.client.Drain()
 		}
@@ -104,18 +104,18 @@ func (c *Carrier) notifyIfNoClients() {
 	if len(c.clients) > 0 {
 		return
 	}
-	for _, closed := range c.shutdowns {
+	for _, closed := range c.shutdownWaiters {
 		close(closed)
 	}
-	c.shutdowns = c.shutdowns[:0]
+	c.shutdownWaiters = c.shutdownWaiters[:0]
 }
 
 // Add takes ownership of a client's connection, as [relay.Group].Add does, and serves its calls. gate admits and routes each call, and may
 // be nil. It may only route to a [Destination]. Transferred bytes are added to counters. done is called once, when the
 // connection is closed, unless it is handed over to the next process; it must not block. The pair is a [relay.StreamPair].
 func (c *Carrier) Add(client net.Conn, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
-	d := &downstream{carrier: c, gate: gate, counters: counters, done: done}
-	if err := c.streams.Add(client, func(s relay.Stream) relay.Handler { return d.begin(s) }); err != nil {
+	d := &clientConn{carrier: c, gate: gate, counters: counters, done: done}
+	if err := c.loop.Add(client, func(s relay.Stream) relay.Handler { return d.begin(s) }); err != nil {
 		return nil, err
 	}
 	return d, nil
@@ -126,7 +126,7 @@ type events struct{ carrier *Carrier }
 
 // Do implements [exhook.Loop].
 func (e events) Do(f func(*grpcrelay.Group)) bool {
-	return e.carrier.streams.Do(func() { f(e.carrier.calls) })
+	return e.carrier.loop.Do(func() { f(e.carrier.grpcGroup) })
 }
 
 // AddProvider implements [exhook.Loop]. nc is what [dial.Dialer.DialHTTP2] returned.
@@ -135,8 +135,8 @@ func (e events) AddProvider(nc net.Conn, o grpcrelay.ProviderOptions, begun func
 	if dialled, ok := nc.(*dial.Conn); ok {
 		nc, conn.source = dialled.Commit()
 	}
-	err := e.carrier.streams.Add(nc, func(s relay.Stream) relay.Handler {
-		conn.Provider = e.carrier.calls.Provider(s, o)
+	err := e.carrier.loop.Add(nc, func(s relay.Stream) relay.Handler {
+		conn.Provider = e.carrier.grpcGroup.Provider(s, o)
 		begun(conn.Provider)
 		return conn
 	})

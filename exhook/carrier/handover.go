@@ -27,9 +27,9 @@ type pendingHandover struct {
 }
 
 // Detach implements [relay.StreamPair]. done gets the detached connection, or else the reason why it stays in this process.
-func (d *downstream) Detach(within time.Duration, done func(*relay.DetachedStream, relay.Stay)) {
+func (d *clientConn) Detach(within time.Duration, done func(*relay.DetachedStream, relay.Stay)) {
 	c := d.carrier
-	if !c.streams.Do(func() {
+	if !c.loop.Do(func() {
 		c.handovers[d] = pendingHandover{time.Now().Add(within), done}
 		d.client.PrepareHandover()
 	}) {
@@ -39,7 +39,7 @@ func (d *downstream) Detach(within time.Duration, done func(*relay.DetachedStrea
 
 // endTurn runs after each turn of the event loop. It flushes the output, and then detaches the connections that can be handed over.
 func (c *Carrier) endTurn() {
-	c.calls.Flush()
+	c.grpcGroup.Flush()
 	c.keepTicking()
 	if len(c.handovers) == 0 {
 		return
@@ -64,11 +64,11 @@ func (c *Carrier) endTurn() {
 		delete(c.handovers, d)
 		pending.done(detached, stays)
 	}
-	c.calls.Flush() // CancelHandover has resumed the calls that were held back.
+	c.grpcGroup.Flush() // CancelHandover has resumed the calls that were held back.
 }
 
 // detach saves a connection without open calls.
-func (d *downstream) detach() (*relay.DetachedStream, relay.Stay) {
+func (d *clientConn) detach() (*relay.DetachedStream, relay.Stay) {
 	var state bytes.Buffer
 	err := gob.NewEncoder(&state).Encode(saved{
 		HTTP2: d.client.Save(), Nodes: d.carrier.NodesOf(d.client), FromClient: d.fromClient.Load(), ToClient: d.toClient.Load(),
@@ -91,11 +91,11 @@ func (c *Carrier) Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counte
 		syscall.Close(fd)
 		return nil, fmt.Errorf("cannot decode the state of the gRPC connection: %w", err)
 	}
-	d := &downstream{carrier: c, gate: gate, counters: counters, done: done}
+	d := &clientConn{carrier: c, gate: gate, counters: counters, done: done}
 	d.fromClient.Store(state.FromClient)
 	d.toClient.Store(state.ToClient)
-	err := relay.AdoptStream(c.streams, s, fd, func(s relay.Stream) relay.Handler {
-		d.serve(s, c.calls.RestoreClient(output{d}, state.HTTP2))
+	err := relay.AdoptStream(c.loop, s, fd, func(s relay.Stream) relay.Handler {
+		d.serve(s, c.grpcGroup.RestoreClient(output{d}, state.HTTP2))
 		c.AdoptNodes(d.client, state.Nodes)
 		d.client.Continue(state.HTTP2)
 		return d

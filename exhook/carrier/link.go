@@ -18,34 +18,34 @@ import (
 // state, and flow control, limits and deadlines need no special case.
 
 // Destination is the upstream that a route has chosen for a call, if that is not the upstream of the client's connection. The connection's
-// [grpcrelay.Gate] returns the Destination when it admits the call.
+// [grpcrelay.Gate] returns the Destination when it admits the call, and [clientConn.Admit] replaces it with the link.
 type Destination interface{ Carrier() *Carrier }
 
 // link carries the calls of one client connection to one destination upstream. Only the event loop of the client's own upstream may use it.
 type link struct {
-	provider *grpcrelay.Provider
-	waiting  []*grpcrelay.Call // These calls wait until the destination's HTTP/2 SETTINGS have arrived.
-	closing  bool              // The link takes no more calls, because the destination is shutting down.
+	conn    *grpcrelay.Provider
+	waiting []*grpcrelay.Call // These calls wait until the destination's HTTP/2 SETTINGS have arrived.
+	closing bool              // The link takes no more calls, because the destination is shutting down.
 }
 
-// linkTo returns this connection's link to the other upstream. The first call for that upstream creates the link.
-func (d *downstream) linkTo(other *Carrier) *link {
+// linkTo returns this connection's link to another upstream, given by its Carrier. The first call for that upstream creates the link.
+func (d *clientConn) linkTo(other *Carrier) *link {
 	if l := d.links[other]; l != nil {
 		return l
 	}
 	l := new(link)
-	near, far := newPipe(d.carrier.streams, other.streams)
-	l.provider = d.carrier.calls.Provider(near, grpcrelay.ProviderOptions{Changed: func(p *grpcrelay.Provider) {
+	near, far := newPipe(d.carrier.loop, other.loop)
+	l.conn = d.carrier.grpcGroup.Provider(near, grpcrelay.ProviderOptions{Changed: func(p *grpcrelay.Provider) {
 		if l.closing = !p.Ready(); l.closing && d.links[other] == l {
 			delete(d.links, other) // The next call gets a new link. This link closes when its open calls have ended.
 		}
 		l.sendWaiting()
 	}})
-	near.handler = &providerConn{Provider: l.provider}
+	near.handler = &providerConn{Provider: l.conn}
 	// The far end gets its handler in the destination's loop. That happens before the first bytes arrive there, because the near end
 	// writes only at the end of this loop's current iteration.
-	other.streams.Do(func() {
-		far.handler = (&downstream{carrier: other, counters: new(relay.Counters), done: func(relay.Result) {}}).begin(far)
+	other.loop.Do(func() {
+		far.handler = (&clientConn{carrier: other, counters: new(relay.Counters), done: func(relay.Result) {}}).begin(far)
 	})
 	if d.links == nil {
 		d.links = make(map[*Carrier]*link)
@@ -56,9 +56,9 @@ func (d *downstream) linkTo(other *Carrier) *link {
 
 // send forwards a call through the link, or keeps the call until the link is ready. If the link is closing, the call fails.
 func (l *link) send(c *grpcrelay.Call) {
-	if !l.provider.Ready() && !l.closing {
+	if !l.conn.Ready() && !l.closing {
 		l.waiting = append(l.waiting, c)
-	} else if c.Forward(l.provider, grpcrelay.ForwardOptions{}) != nil {
+	} else if c.Forward(l.conn, grpcrelay.ForwardOptions{}) != nil {
 		c.Fail(codes.Unavailable, "the upstream of this call is not accepting calls")
 	}
 }

@@ -8,25 +8,25 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// pipe is one end of the in-memory connection of a [link]. The two ends may be in different event loops, so each end is used only in the
-// events of its own relay.Group, and reaches the other end through Group.Do.
-type pipe struct {
+// pipeEnd is one end of the in-memory connection of a [link]. The two ends may be in different event loops, so each end is used only in
+// the callbacks of its own relay.Group, and reaches the other end through Group.Do.
+type pipeEnd struct {
 	group   relay.Group
-	other   *pipe
+	other   *pipeEnd
 	handler relay.Handler
 	backlog int  // written, and not yet received at the other end
 	closed  bool // It neither sends nor receives.
 	ended   bool // handler.Ended has been called.
 }
 
-func newPipe(a, b relay.Group) (near, far *pipe) {
-	near, far = &pipe{group: a}, &pipe{group: b}
+func newPipe(a, b relay.Group) (near, far *pipeEnd) {
+	near, far = &pipeEnd{group: a}, &pipeEnd{group: b}
 	near.other, far.other = far, near
 	return near, far
 }
 
 // Write implements [grpcrelay.Writer], whose callers keep the backlog small.
-func (p *pipe) Write(b []byte) {
+func (p *pipeEnd) Write(b []byte) {
 	if p.closed {
 		return
 	}
@@ -45,16 +45,16 @@ func (p *pipe) Write(b []byte) {
 }
 
 // Backlog implements [grpcrelay.Writer].
-func (p *pipe) Backlog() int { return p.backlog }
+func (p *pipeEnd) Backlog() int { return p.backlog }
 
 // Close implements [grpcrelay.Writer].
-func (p *pipe) Close() {
+func (p *pipeEnd) Close() {
 	p.closed = true
 	p.group.Do(func() { p.end(net.ErrClosed) })
 	p.other.group.Do(func() { p.other.end(io.EOF) })
 }
 
-func (p *pipe) end(err error) {
+func (p *pipeEnd) end(err error) {
 	if !p.ended {
 		p.closed, p.ended = true, true
 		p.handler.Ended(err)
