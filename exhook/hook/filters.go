@@ -68,7 +68,6 @@ func (f *Filters) matchChild(at int32, rest []byte, more bool) bool {
 	return f.levels[at].end || f.levels[at].hash
 }
 
-// slash is never written to.
 var slash = []byte("/")
 
 func (l *level) find(text []byte) (int, bool) {

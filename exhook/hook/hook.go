@@ -14,7 +14,7 @@ const (
 // Hook is a call of the protocol, independent of its name in a version. The zero value is none.
 type Hook uint8
 
-// [Merge] lists hooks in this order.
+// The hooks, in the order in which [Merge] lists them.
 const (
 	None Hook = iota
 	ProviderLoaded

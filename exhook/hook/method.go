@@ -16,8 +16,8 @@ type Method struct {
 // paths has the gRPC paths by version and hook. It is never written to.
 var paths = allPaths()
 
-// ParseMethod parses the path of a gRPC request. If it returns false for an RPC that only a newer EMQX has, the version
-// is still set.
+// ParseMethod parses the path of a gRPC request, and reports whether it is a known method. For an unknown RPC of a known version, the
+// version is still set.
 func ParseMethod(path string) (Method, bool) {
 	rest, ok := strings.CutPrefix(path, pathPrefix)
 	if !ok || rest == "" || rest[0] < '0'+byte(V1) || rest[0] > '0'+byte(V3) {

@@ -46,9 +46,9 @@ func ParseFallback(h Hook, word string) (Fallback, error) {
 	case h.Class() == Loading || h == None || h >= hookCount:
 		return Error, fmt.Errorf("%s has no fallback: remove it", h)
 	case h == MessagePublish, h == MessageIngress:
-		words = words[:3]
+		words = words[:Deny+1]
 	case h.Class() == Notifying:
-		words = words[:2]
+		words = words[:Ignore+1]
 	}
 	for i, w := range words {
 		if w == word {
@@ -114,13 +114,14 @@ func appendDenied(dst []byte, request []byte, withPayload bool) ([]byte, bool) {
 // eachMessageField visits the fields of the MQTT message in a publish request, and reports whether there is such a message. It skips the
 // headers, of which EMQX reads back only allow_publish, and the payload unless withPayload is true.
 func eachMessageField(request []byte, withPayload bool, visit func(raw []byte)) (found, ok bool) {
+	const messageField = 1
 	for len(request) > 0 {
 		f, rest, ok := nextField(request)
 		if !ok {
 			return false, false
 		}
 		request = rest
-		if f.num != 1 || f.typ != protowire.BytesType {
+		if f.num != messageField || f.typ != protowire.BytesType {
 			continue
 		}
 		found = true

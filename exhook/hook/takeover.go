@@ -1,7 +1,7 @@
 package hook
 
-// disconnectReason is the field number in ClientDisconnectedRequest.
-const disconnectReason = 2
+// reasonField is a protobuf field number in ClientDisconnectedRequest.
+const reasonField = 2
 
 // ReportsTakeover reports whether a request is a client.disconnected hook that a session takeover has caused. The client is then still
 // online, on a newer connection.
@@ -9,6 +9,6 @@ func ReportsTakeover(h Hook, request []byte) bool {
 	if h != ClientDisconnected {
 		return false
 	}
-	reason, _ := lastValue(request, disconnectReason, nil)
+	reason, _ := lastValue(request, reasonField, nil)
 	return string(reason) == "takenover"
 }
