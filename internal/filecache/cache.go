@@ -6,7 +6,7 @@
 //   - The same content is parsed only once, however many settings name the file and however often the configuration is reloaded.
 //   - A parser reserves its memory before it starts. If that memory is not free, the change is postponed, and the component that uses the
 //     file keeps the previous content.
-//   - New clients may not use the memory that the next change will probably need. So an edge that is full of clients can still load a new
+//   - New clients may not use the memory that the next change will probably need. So a proxy that is full of clients can still load a new
 //     CRL, for example.
 package filecache
 
