@@ -1,4 +1,4 @@
-// Package goversion recognises the versions of Go whose standard library has a bug with which a client can crash mqedge. The edge and
+// Package goversion recognises the versions of Go whose standard library has a bug with which a client can crash mqedge. The proxy and
 // `mqedge doctor` warn if the program was built with such a version.
 //
 // Go's standard library is compiled into the program, so updating Go on a host fixes nothing until mqedge is built again. The toolchain
