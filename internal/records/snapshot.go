@@ -26,7 +26,7 @@ type savedRecord struct {
 	Owner      string    `json:"member"`
 	Stamp      uint64    `json:"stamp"`
 	Until      time.Time `json:"until,omitzero"`
-	Remembered time.Time `json:"remembered"`
+	Remembered time.Time `json:"remembered"` // When the store forgets the record.
 	Deleted    bool      `json:"deleted,omitempty"`
 	Secret     bool      `json:"secret,omitempty"`
 }
@@ -34,7 +34,8 @@ type savedRecord struct {
 // Snapshot returns all records as JSON, including the ended and deleted records that the store still remembers. It is for the state file
 // and for the next process in an upgrade. Only an upgrade may set withSecrets, because secrets must not be written to a file.
 func (s *Store) Snapshot(now time.Time, withSecrets bool) []byte {
-	all, _ := s.Since(0, now)
+	const emptyStoreRevision = 0
+	all, _ := s.Since(emptyStoreRevision, now)
 	saved := snapshot{Format: snapshotFormat, Records: make([]savedRecord, 0, len(all))}
 	for _, r := range all {
 		if withSecrets || !r.Secret {
@@ -52,7 +53,8 @@ func encodable(t, now time.Time) time.Time {
 	if t = t.Add(ClockStep(t, now)).UTC(); t.Year() > maxYear {
 		return time.Date(maxYear, time.December, 31, 0, 0, 0, 0, time.UTC)
 	}
-	return later(t, time.Time{})
+	var year1 time.Time
+	return later(t, year1)
 }
 
 // Restore decodes a snapshot, and passes its records to [Store.Keep]. If the snapshot cannot be decoded, nothing changes.
@@ -71,8 +73,8 @@ func (s *Store) Restore(data []byte, now time.Time) error {
 	return s.Keep(list, now)
 }
 
-// Keep merges records that an earlier process of this edge has saved. Their stamps may be in the future, because a host can start before
-// its clock is set. If some records are refused, the others are merged, and the error describes the first refusal.
+// Keep imports records that an earlier mqedge process has saved. Their timestamps (Record.Stamp) may be in the future, because a host can
+// start before its clock is set. If some records are refused, the others are merged, and the error describes the first refusal.
 func (s *Store) Keep(list []Record, now time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,7 +88,7 @@ func (s *Store) Keep(list []Record, now time.Time) error {
 	for _, r := range list {
 		err := checkSaved(r)
 		if err == nil {
-			_, err = s.merge(s.clock.rebaseIfEnding(r, now), now)
+			_, err = s.merge(s.clock.adjustExpiry(r, now), now)
 		}
 		if err != nil {
 			if refused++; firstErr == nil {
@@ -112,7 +114,7 @@ func checkSaved(r Record) error {
 func (s *Store) Behind(now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.clock.isBehind(now) {
+	if !s.clock.isTooFarBehind(now) {
 		return 0
 	}
 	return timeOf(s.clock.highestRestored).Sub(now)
@@ -121,14 +123,15 @@ func (s *Store) Behind(now time.Time) time.Duration {
 // AwaitsClock reports whether r must be withheld from gossip until the local clock has been set.
 //
 // A host can start with its clock far in the past; see [Store.Behind]. A record that was saved with the correct time then seems to have
-// too much lifetime left, and other members would apply it for too long. A deletion is never withheld.
+// too much lifetime left, and other hosts would apply it for too long. A deletion is never withheld.
 func (s *Store) AwaitsClock(r Record, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.Deleted || !s.clock.isBehind(now) {
+	if r.Deleted || !s.clock.isTooFarBehind(now) {
 		return false
 	}
 	isRestored := s.table(r.Local).kinds[r.Kind][r.Key].revision <= s.restoredRevision
-	usesLaterClock := isAhead(r.Stamp, now) || r.Until.After(timeOf(s.clock.highestRestored))
-	return isRestored && usesLaterClock
+	lastTimeBeforeRestart := timeOf(s.clock.highestRestored)
+	savedWithCorrectTime := isTooFarAhead(r.Stamp, now) || r.Until.After(lastTimeBeforeRestart)
+	return isRestored && savedWithCorrectTime
 }

@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// The limits of a table. They count only records that are in force. For the shared table they are part of the gossip protocol.
+// A record "applies" until it is deleted or Record.Until has passed. Then it has "ended", but is kept until the time in Record.Remembered.
+
+// The limits of a table. They count only records that apply. For the shared table they are part of the gossip protocol.
 const (
 	MaxRecords = 16384
 	MaxOfKind  = 4096    // One kind must not take the capacity of all others.
 	maxBytes   = 4 << 20 // The sum of all keys and values.
 )
 
-// maxEnded limits the tombstones of a table. Beyond it, some are forgotten early, and no write is refused.
+// maxEnded limits the ended records of a table. Beyond it, some are forgotten early, and no write is refused.
 const maxEnded = 16384
 
 // table holds either the shared (gossiped) or the local records of a [Store]. Each table has its own limits, so that other gossip members
 // cannot crowd out local records.
-//
-// A record has "ended" once it is deleted or Record.Until has passed. It is then kept as a tombstone until Record.Remembered.
 type table struct {
 	kinds map[string]map[string]entry // By kind, then by key.
 	// These fields count only the entries that are not marked as ended.
@@ -35,7 +35,7 @@ type table struct {
 type entry struct {
 	Record
 	revision uint64 // The store's revision when this entry last changed.
-	ended    bool   // The record was deleted or past its Until at the latest put or expire.
+	ended    bool   // Set by [table.put] and [table.expire], so it can lag behind the clock.
 }
 
 // get returns a record that is still remembered.
@@ -48,7 +48,9 @@ func (t *table) get(kind, key string, now time.Time) (Record, bool) {
 
 // put stores an entry in place of the one with the same kind and key. The error is ErrFull.
 func (t *table) put(e entry, now time.Time) error {
-	if e.ended = !e.Applies(now); !e.ended && t.checkLimits(e.Record) != nil {
+	applies := e.Applies(now)
+	e.ended = !applies
+	if applies && t.checkLimits(e.Record) != nil {
 		t.expire(now) // Records that have ended meanwhile may free enough capacity.
 		if err := t.checkLimits(e.Record); err != nil {
 			return err
@@ -66,14 +68,15 @@ func (t *table) put(e entry, now time.Time) error {
 
 // checkLimits returns an error that wraps ErrFull if storing r would exceed a limit.
 func (t *table) checkLimits(r Record) error {
-	previous, replaces := t.kinds[r.Kind][r.Key]
-	if replaces = replaces && !previous.ended; !replaces {
+	previous, known := t.kinds[r.Kind][r.Key]
+	addsRecord := !known || previous.ended
+	if addsRecord {
 		previous = entry{}
 	}
 	switch {
-	case !replaces && t.countByKind[r.Kind] >= MaxOfKind:
+	case addsRecord && t.countByKind[r.Kind] >= MaxOfKind:
 		return fmt.Errorf("%w: it holds the maximum of %d records of this kind", ErrFull, MaxOfKind)
-	case !replaces && t.count >= MaxRecords:
+	case addsRecord && t.count >= MaxRecords:
 		return fmt.Errorf("%w: it holds the maximum of %d records", ErrFull, MaxRecords)
 	case t.bytes+r.size()-previous.size() > maxBytes:
 		return fmt.Errorf("%w: its keys and values would exceed the maximum of %d bytes", ErrFull, maxBytes)
