@@ -9,8 +9,8 @@ import (
 
 // answer is what a [Name] knows about its host from all lookups so far.
 //
-// A lookup tries several candidates: the absolute names from the search list of resolv.conf, such as "emqx.example.com." and "emqx." for
-// the host "emqx". Each candidate has one query for each address family, IPv4 and IPv6.
+// A lookup tries candidates from the search list of resolv.conf, such as "emqx.example.com." and "emqx." for the host "emqx". Each has one
+// query per address family, IPv4 and IPv6. A query ends with a failure or an answer, which may be "no such host".
 type answer struct {
 	host         string
 	addrs        []netip.Addr
@@ -30,7 +30,8 @@ func (a *answer) update(tried []candidate) bool {
 		return true
 	}
 	found := tried[i]
-	if found.name != a.resolvedName && slices.ContainsFunc(tried[:i], found.mustWaitFor) {
+	switchesName := found.name != a.resolvedName
+	if switchesName && slices.ContainsFunc(tried[:i], found.mustWaitFor) {
 		return false // An earlier candidate takes precedence, and may still get addresses.
 	}
 	a.merge(found)
@@ -60,23 +61,23 @@ func (a *answer) merge(c candidate) {
 	a.addrs = interleave(next)
 }
 
-// endsSearch reports whether the candidates after c can be skipped, as they can if c has addresses.
-//
-// A later candidate may be a different host, and a DNS failure must not make the name switch to it. So the search also ends at the
-// candidate that the known addresses belong to, while a query for those addresses is pending or has failed.
-func (a *answer) endsSearch(c candidate) bool {
+// endsSearch reports whether to skip the candidates after c. They may be different hosts, so a DNS failure must not cause a switch to them.
+func (a *answer) endsSearch(c candidate) bool { return a.holdsUnconfirmed(c) || c.hasAddresses() }
+
+// holdsUnconfirmed reports whether the known addresses belong to c, and c's query for some of them is pending or has failed.
+func (a *answer) holdsUnconfirmed(c candidate) bool {
 	for f := range numFamilies {
 		unconfirmed := len(f.filter(a.addrs)) > 0 && !c.queries[f].answered()
 		if c.name == a.resolvedName && unconfirmed {
 			return true
 		}
 	}
-	return c.hasAddresses()
+	return false
 }
 
-// mayBeGone reports whether c is a.resolvedName, and a pending query has yet to show whether that name still exists.
-func (a *answer) mayBeGone(c candidate) bool {
-	return a.endsSearch(c) && !c.hasAddresses() && c.isPending()
+// awaitsConfirmation reports whether the known addresses belong to c, and a pending query has yet to show whether c still exists.
+func (a *answer) awaitsConfirmation(c candidate) bool {
+	return a.holdsUnconfirmed(c) && !c.hasAddresses() && c.isPending()
 }
 
 // failure returns why no candidate has addresses. It prefers the errors for a.resolvedName and for the plain host name. Errors from

@@ -29,22 +29,24 @@ type Options struct {
 	OnLate func()       // Called when a query ends after Lookup has returned, since [Name.Current] may have changed.
 }
 
-// Name is a host name with its last known addresses. It queries the two address families, IPv4 and IPv6, separately. Only one Lookup or
-// Close may run at a time; the other methods may be called at any time.
+// Name is a host name with its last known addresses. A lookup tries candidates: the host by itself and with each search domain of
+// resolv.conf. Each candidate gets one query per address family, IPv4 and IPv6.
+//
+// Only one Lookup or Close may run at a time; the other methods may be called at any time.
 type Name struct {
 	o      Options
-	search func(host string) (fixed []netip.Addr, names []string) // Normally [searchSystem].
+	search func(host string) (static []netip.Addr, candidates []string) // Static addresses are IP literals or from /etc/hosts.
 
 	ctx     context.Context // Close cancels it.
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu        sync.Mutex
-	answer    answer
-	pending   map[question]*query // A pending question is not sent again, which bounds sockets and goroutines.
-	progress  chan struct{}       // It is closed and replaced whenever a query ends.
-	lastTried []candidate         // The absolute names that the previous lookup has queried, for late results; nil during a lookup.
-	lateUntil time.Time           // The deadline of AwaitLate.
+	mu             sync.Mutex
+	answer         answer
+	pending        map[question]*query // A pending question is not sent again, which bounds sockets and goroutines.
+	progress       chan struct{}       // It is closed and replaced whenever a query ends.
+	lastCandidates []candidate         // From the previous lookup, for late results; nil during a lookup.
+	lateUntil      time.Time           // The deadline of AwaitLate.
 }
 
 // New returns a name that has to be closed. The host may also be an IP address.
@@ -78,20 +80,21 @@ func (n *Name) Current() ([]netip.Addr, error) {
 // Pending queries continue after it has returned, and update the addresses when they end.
 func (n *Name) Lookup(ctx context.Context) ([]netip.Addr, error) {
 	host := n.answer.host
-	fixed, names := n.search(host)
+	static, names := n.search(host)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.lastTried = nil
-	if len(fixed) > 0 {
-		n.answer.addrs, n.answer.err = fixed, nil
-		return fixed, nil
+	n.lastCandidates = nil
+	if len(static) > 0 {
+		n.answer.addrs, n.answer.err = static, nil
+		return static, nil
 	}
 	hadNoAddresses := len(n.answer.addrs) == 0
 	tried := n.tryCandidates(ctx, names)
-	if !n.await(ctx, func() bool { return n.answer.update(tried) }) {
+	tryUpdate := func() (updated bool) { return n.answer.update(tried) } // It fails while it needs a pending query.
+	if !n.await(ctx, tryUpdate) {
 		n.answer.err = &net.DNSError{Name: host, Err: ctx.Err().Error(), UnwrapErr: ctx.Err(), IsTimeout: true}
 	}
-	n.lastTried = tried
+	n.lastCandidates = tried
 	if hadNoAddresses {
 		n.lateUntil = time.Now().Add(lateWait)
 	}
@@ -119,8 +122,7 @@ func (n *Name) ExpectsLate() bool {
 	return len(n.pending) > 0 && time.Now().Before(n.lateUntil)
 }
 
-// tryCandidates queries the names in order, until the host is found. They are the host by itself and with the search domains of
-// resolv.conf. n.mu is held.
+// tryCandidates queries the names in order, until the host is found. n.mu is held.
 func (n *Name) tryCandidates(ctx context.Context, names []string) (tried []candidate) {
 	earlierQueries := maps.Clone(n.pending) // A query of an earlier lookup may end before the loop reaches its name. Keep its result.
 	for _, name := range names {
@@ -136,7 +138,8 @@ func (n *Name) tryCandidates(ctx context.Context, names []string) (tried []candi
 			break
 		}
 		n.awaitSecondFamily(ctx, c)
-		n.await(ctx, func() bool { return !n.answer.mayBeGone(c) })
+		// If the known addresses belong to c, find out whether c still exists.
+		n.await(ctx, func() bool { return !n.answer.awaitsConfirmation(c) })
 		if slices.ContainsFunc(tried, n.answer.endsSearch) {
 			break
 		}
@@ -197,8 +200,8 @@ func (n *Name) finishQuery(key question, addrs []netip.Addr, err error) (late bo
 	delete(n.pending, key)
 	close(n.progress)
 	n.progress = make(chan struct{})
-	if n.lastTried == nil || n.ctx.Err() != nil {
+	if n.lastCandidates == nil || n.ctx.Err() != nil {
 		return false
 	}
-	return n.answer.update(n.lastTried)
+	return n.answer.update(n.lastCandidates)
 }

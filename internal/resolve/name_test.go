@@ -153,8 +153,8 @@ func TestASilentServerDoesNotMeanThatTheNameIsUnknown(t *testing.T) {
 
 func TestLiteralsAndTheHostsFileNeedNoQuery(t *testing.T) {
 	for host, want := range map[string]string{"::ffff:10.0.0.1": "10.0.0.1", "fe80::1%lo": "fe80::1%lo", "localhost": "127.0.0.1"} {
-		if fixed, names := searchSystem(host); !slices.Contains(fixed, netip.MustParseAddr(want)) || len(names) > 0 {
-			t.Errorf("%s: addresses %v, names %v", host, fixed, names)
+		if static, names := searchSystem(host); !slices.Contains(static, netip.MustParseAddr(want)) || len(names) > 0 {
+			t.Errorf("%s: addresses %v, names %v", host, static, names)
 		}
 	}
 }

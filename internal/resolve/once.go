@@ -20,14 +20,14 @@ func Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
 
 // Refresh is like [Addresses], but if the query for IPv4 or IPv6 fails, it returns that family's addresses from known instead.
 func Refresh(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error) {
-	name := New(host, Options{Known: known})
-	defer name.Close()
-	if addrs, err := name.Lookup(ctx); len(addrs) == 0 {
+	resolver := New(host, Options{Known: known})
+	defer resolver.Close()
+	if addrs, err := resolver.Lookup(ctx); len(addrs) == 0 {
 		return nil, err
 	}
-	// Always wait for the slower address family, even if addresses were known. name is closed on return, so a later response would be lost.
-	name.lateUntil = time.Now().Add(lateWait)
-	return name.AwaitLate(ctx), nil
+	// Always wait for the slower address family, even if addresses were known, because Close would discard a later response.
+	resolver.lateUntil = time.Now().Add(lateWait)
+	return resolver.AwaitLate(ctx), nil
 }
 
 // Dialer is like [net.Dialer], but resolves host names with a [Name]. It is not for endpoints, which package proxy/dial connects to.
@@ -47,9 +47,9 @@ func (d Dialer) DialContext(ctx context.Context, network, address string) (net.C
 	if hasHost := host != "" && (network == "tcp" || network == "udp"); !hasHost {
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}
-	name := New(host, Options{Query: d.Query})
-	defer name.Close()
-	earlyAddrs, err := name.Lookup(ctx)
+	resolver := New(host, Options{Query: d.Query})
+	defer resolver.Close()
+	earlyAddrs, err := resolver.Lookup(ctx)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
@@ -57,7 +57,7 @@ func (d Dialer) DialContext(ctx context.Context, network, address string) (net.C
 	if err == nil {
 		return conn, nil
 	}
-	lateAddrs := slices.DeleteFunc(slices.Clone(name.AwaitLate(ctx)), func(ip netip.Addr) bool { return slices.Contains(earlyAddrs, ip) })
+	lateAddrs := slices.DeleteFunc(slices.Clone(resolver.AwaitLate(ctx)), func(ip netip.Addr) bool { return slices.Contains(earlyAddrs, ip) })
 	if len(lateAddrs) == 0 {
 		return nil, err
 	}

@@ -16,20 +16,20 @@ import (
 // could stop at different names, and so mix the addresses of two hosts.
 //
 // Package net does not export the list. So this function does a dry run of a lookup, which records the queries instead of sending them.
-func searchSystem(host string) (fixed []netip.Addr, names []string) {
+func searchSystem(host string) (static []netip.Addr, names []string) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{ip.Unmap()}, nil
 	}
 	var r recorder
 	dryRun := net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return &r, nil }}
-	fixed, err := dryRun.LookupNetIP(context.Background(), "ip", host)
+	static, err := dryRun.LookupNetIP(context.Background(), "ip", host)
 	switch {
 	case err != nil:
 		return nil, r.names
-	case len(r.names) > 0: // nsswitch.conf puts /etc/hosts after the DNS.
+	case len(r.names) > 0: // nsswitch.conf puts /etc/hosts after the DNS, so try the plain name last.
 		return nil, append(r.names, host)
 	}
-	return unmapped(fixed), nil
+	return unmapped(static), nil
 }
 
 // recorder stands in for the connections to DNS servers. It records the name of each query, and fails to send it.
