@@ -4,8 +4,8 @@
 //
 // # Connections
 //
-// Each connection takes the same steps: accept, PROXY header (if required), TLS (if configured), WebSocket upgrade (on that port), MQTT.
-// PROXY headers are handled as strictly as by EMQX, so an edge that works with this broker works with EMQX:
+// Each connection takes the same steps: accept, PROXY header (if required), TLS (if configured), upgrade (on the WebSocket port), MQTT.
+// PROXY headers are handled as strictly as by EMQX, so a proxy that works with this broker works with EMQX:
 //
 //   - With [Options.ProxyProtocol] every connection needs a header, v1 or v2, whole or in pieces. Without one it is closed after 3 s, or
 //     as soon as a line feed arrives. LOCAL without an address block, UNSPEC, UNIX and datagram headers, malformed TLVs and

@@ -65,7 +65,7 @@ func (s *socket) open() (io.ReadWriteCloser, error) {
 }
 
 // readProxyHeader reads the PROXY header. If it is missing, the error comes only at the timeout or after a line feed, as with most of
-// EMQX's listeners.
+// EMQX's listeners. [Options.SocketBackend] imitates a listener that closes at once.
 func (s *socket) readProxyHeader(o *Options) error {
 	if err := s.SetReadDeadline(time.Now().Add(o.ProxyTimeout)); err != nil {
 		return err
