@@ -108,8 +108,7 @@ func (n *Node) Close() {
 	_ = n.conn.Close()
 }
 
-// meta returns the RequestMeta.
-func (n *Node) meta() []byte { return appendBytes(nil, 1, n.opts.Name) }
+func (n *Node) meta() []byte { return appendBytes(nil, 1, n.opts.Name) } // RequestMeta.node
 
 // call makes one gRPC call, has check validate the response, and passes the result to NodeOptions.Ended.
 func (n *Node) call(method, client string, request []byte, check func(response []byte) (ignored bool, err error)) {
