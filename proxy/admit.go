@@ -12,10 +12,10 @@ import (
 // slot in each limit on concurrent connections (limiter.go), and wait for ConnectRate (pace.go). A limit of n connections has n slots. If
 // all are taken, a client that is too slow with its handshake or login (slow.go) is closed to reclaim its slot (reclaim.go).
 
-// admit runs the steps of admission. If the peer is a load balancer that names the client in X-Forwarded-For, admit skips the steps that
-// need the client's address; see [setup.admitForwarded]. After an error, [setup.refuse] releases the slots that were acquired.
+// admit runs the steps of admission. A forwarder is a trusted load balancer that sends the client's address in a header such as
+// X-Forwarded-For. For such a peer, admit leaves the steps that need that address to [setup.admitForwarded].
 func (s *setup) admit() error {
-	if s.fromHTTP { // An HTTP connection is upgrading to MQTT over WebSocket. It was admitted before, and still has its other slots.
+	if s.upgradedFromHTTP { // An HTTP connection is upgrading to MQTT over WebSocket. It was admitted before, and still has its other slots.
 		return s.admitHalfOpen()
 	}
 	if err := s.admitToListener(); err != nil {
@@ -24,23 +24,23 @@ func (s *setup) admit() error {
 	if err := s.readProxyHeader(); err != nil {
 		return err
 	}
-	if s.viaForwarder = s.isForwarder(); !s.viaForwarder {
-		if err := s.admitClient(nil); err != nil {
+	if s.viaForwarder = s.peerIsForwarder(); !s.viaForwarder {
+		if err := s.admitClient(noForwardedFields); err != nil {
 			return err
 		}
 	}
 	if err := s.admitHalfOpen(); err != nil {
 		return err
 	}
-	if err := s.refuseProxyHeader(); err != nil || s.viaForwarder {
+	if err := s.refuseUntrustedProxyHeader(); err != nil || s.viaForwarder {
 		return err
 	}
 	return s.waitForConnectRate()
 }
 
-// admitForwarded runs the steps that admit has skipped for a load balancer, now that its WebSocket upgrade names the MQTT client. HTTP and
-// gRPC do not use it, because each request may name another client. There, each request in progress counts towards MaxConnectionsPerIP
-// (decide.go), and ConnectRate does not apply.
+// admitForwarded runs the steps that admit has skipped for a forwarder, now that its WebSocket upgrade has the client's address. HTTP and
+// gRPC do not use it, because each request may come from another client. There, each request in progress counts towards
+// MaxConnectionsPerIP, and ConnectRate does not apply.
 func (s *setup) admitForwarded(fields *forwarded.Fields) error {
 	if !s.viaForwarder {
 		return nil
@@ -51,9 +51,9 @@ func (s *setup) admitForwarded(fields *forwarded.Fields) error {
 	return s.waitForConnectRate()
 }
 
-// isForwarder reports whether the peer, or the client in its PROXY header, is a load balancer whose requests name the client.
-func (s *setup) isForwarder() bool {
-	return s.client.protocol().forwardable && s.settings.Forwards(&s.peer)
+// peerIsForwarder reports whether the peer, or the source in its PROXY header, is a forwarder.
+func (s *setup) peerIsForwarder() bool {
+	return s.client.protocol().mayHaveHTTPHeaders && s.settings.Forwards(&s.peer)
 }
 
 // admitToListener applies MaxConnections, which is the only limit with a queue for its slots.
@@ -63,35 +63,35 @@ func (s *setup) admitToListener() error {
 	}
 	// A client that will be denied must not fill the queue, so allow and deny apply early if its address is already known.
 	if s.settings.MaxWaiting > 0 && s.peerIsClient() {
-		if err := s.identify(nil); err != nil {
+		if err := s.checkClientAddress(noForwardedFields); err != nil {
 			return err
 		}
 	}
 	return s.waitForSlot()
 }
 
-// peerIsClient reports whether neither a PROXY header nor a request will name another client than the TCP peer.
-func (s *setup) peerIsClient() bool {
-	return !s.settings.SendsHeader(s.client.peer().Addr()) && !s.isForwarder()
-}
+func (s *setup) peerIsClient() bool { return !s.expectsProxyHeader() && !s.peerIsForwarder() }
 
 // admitClient applies the rules for the client's address: allow, deny and MaxConnectionsPerIP.
 func (s *setup) admitClient(fields *forwarded.Fields) error {
-	if err := s.identify(fields); err != nil {
+	if err := s.checkClientAddress(fields); err != nil {
 		return err
 	}
-	limitApplies := s.settings.MaxConnectionsPerIP != 0 && s.settings.Limits(s.client.realAddr().Addr())
-	needsSlot := limitApplies && s.countedIn&perIPLimit == 0 // With s.fromHTTP, it may have the slot already.
+	limitApplies := s.settings.MaxConnectionsPerIP != 0 && !s.isExemptFromLimits()
+	needsSlot := limitApplies && s.slotsHeld&perIPLimit == 0 // A former HTTP connection may have the slot already.
 	if needsSlot && !s.acquireSlot(perIPLimit) {
-		return &refusal{reason: reason.MaxPerIP, status: 503, overLimit: true}
+		return &refusal{reason: reason.MaxPerIP, status: 503, tellClient: true}
 	}
 	return nil
 }
 
+// isExemptFromLimits covers only MaxConnectionsPerIP and ConnectRate.
+func (s *setup) isExemptFromLimits() bool { return !s.settings.Limits(s.client.realAddr().Addr()) }
+
 // admitHalfOpen applies MaxHalfOpen, which limits the connections that are still in their handshake or login.
 func (s *setup) admitHalfOpen() error {
 	if !s.acquireSlot(halfOpenLimit) {
-		// Telling the client why would keep the connection half-open. So overLimit stays false; see [setup.readBeforeRefusing].
+		// Telling the client why would keep the connection half-open, so tellClient stays false.
 		return &refusal{reason: reason.MaxHalfOpen, status: 503}
 	}
 	return nil
@@ -108,16 +108,16 @@ func (s *setup) acquireSlot(limit limitSet) bool {
 		// gets the slot first.
 		s.listener.limiter.forceAcquire(needed)
 	}
-	s.countedIn |= limit
+	s.slotsHeld |= limit
 	return true
 }
 
 // reclaimSlot closes a slow client that holds the needed slot, and reports whether this connection may use that slot.
-func (s *setup) reclaimSlot(needed slots) (ok bool) {
+func (s *setup) reclaimSlot(needed slotSet) (ok bool) {
 	if needed.limits == listenerLimit && s.listener.limiter.total.queueLength() > 0 {
 		return false // A new connection must not overtake the queue, for which [reclaimer.sweep] reclaims slots.
 	}
-	if s.reclaimed.include(needed) {
+	if s.reclaimed.contains(needed) {
 		return true // The client that was closed at an earlier limit frees this slot too, so no second one has to be closed.
 	}
 	s.reclaimed, ok = s.listener.reclaimer.reclaim(needed, time.Now())
@@ -125,29 +125,29 @@ func (s *setup) reclaimSlot(needed slots) (ok bool) {
 }
 
 func (s *setup) releaseSlots(limits limitSet) {
-	s.listener.limiter.release(slotsOf(&s.client, s.countedIn&limits))
-	s.countedIn &^= limits
+	s.listener.limiter.release(slotsOf(&s.client, s.slotsHeld&limits))
+	s.slotsHeld &^= limits
 }
 
 func (s *setup) waitForSlot() error {
 	if err := s.listener.limiter.total.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
 		r := queueRefusal(err, reason.MaxConnections)
-		r.overLimit = err == errTooMany
+		r.tellClient = err == errTooMany
 		return r
 	}
-	s.countedIn |= listenerLimit
+	s.slotsHeld |= listenerLimit
 	s.renewSettings()
 	return nil
 }
 
 func (s *setup) waitForConnectRate() error {
-	if s.settings.ConnectRate.PerSecond == 0 || !s.settings.Limits(s.client.realAddr().Addr()) {
+	if s.settings.ConnectRate.PerSecond == 0 || s.isExemptFromLimits() {
 		return nil
 	}
 	if err := s.listener.connectPacer.wait(s.stream.tcp, s.client.realAddr().Addr(), s.mayHalfClose()); err != nil {
 		r := queueRefusal(err, reason.ConnectRate)
 		// A TLS client is not told why it is refused, because that would cost the handshake that the rate limit is meant to prevent.
-		r.overLimit = err == errTooMany && s.settings.TLS == nil
+		r.tellClient = err == errTooMany && s.settings.TLS == nil
 		return r
 	}
 	s.renewSettings()
@@ -156,14 +156,15 @@ func (s *setup) waitForConnectRate() error {
 
 // mayHalfClose reports whether the client may have closed its side after its request, before anything was read. A queue must not
 // conclude from such a close that the client has left.
-func (s *setup) mayHalfClose() bool { return s.client.protocol().opaque && s.settings.TLS == nil }
+func (s *setup) mayHalfClose() bool { return s.client.protocol().isRawTCP && s.settings.TLS == nil }
 
-// checkReserve protects the memory and open files that are reserved for EMQX's ExHook connections (gRPC), on which all logins depend. A
-// connection may be accepted from that reserve before its protocol is known, so this check runs after its first message. It refuses such a
-// connection if it is not gRPC and the budget is still full.
-func (s *setup) checkReserve() error {
+// protectHookReserve guards the memory and open files that are reserved for EMQX's ExHook connections (gRPC), on which all logins depend.
+// A connection may be accepted from that reserve before its protocol is known. After its first message, it is refused if it is not gRPC and
+// the budget is still full.
+func (s *setup) protectHookReserve() error {
 	b := s.listener.relay.Budget()
-	if s.stream.tcp.Admission() != budget.OnlyIfHook || s.client.protocol().calls || !b.Full() {
+	acceptedFromReserve := s.stream.tcp.Admission() == budget.OnlyIfHook
+	if !acceptedFromReserve || s.client.protocol().isGRPC || !b.Full() {
 		return nil
 	}
 	b.CountRefusal(budget.Connection)

@@ -43,7 +43,7 @@ func beginsWithoutTLS(s *setup) bool {
 }
 
 func (h autoHandler) detect(s *setup) (Protocol, error) {
-	if s.client.extra.tls.alpn == "h2" {
+	if s.client.alpn() == "h2" {
 		return h.detectHTTP2(s)
 	}
 	first, err := s.stream.peek(s.settings.ConnectTimeout, func(b []byte) bool { return sniff.Of(b) != sniff.Incomplete })
@@ -83,12 +83,13 @@ func (autoHandler) detectHTTP1(s *setup) (Protocol, error) {
 }
 
 // detectHTTP2 returns GRPC if the client's route leads to a gRPC upstream, and otherwise HTTP. If the route depends on the request, the
-// content type of the first request decides. If no request comes in time, the routes for the peer's own address decide.
+// content type of the first request decides. If no request comes in time, it returns GRPC if a route can lead the peer itself to a
+// gRPC upstream, even if the peer is a load balancer for other clients.
 func (h autoHandler) detectHTTP2(s *setup) (Protocol, error) {
 	s.renewSettings()
 	s.http.http2 = true
-	switch calls, perCall := s.settings.grpcUpstreamFor(&s.peer, s.isForwarder()); {
-	case calls == nil:
+	switch upstream, perCall := s.settings.grpcUpstreamFor(&s.peer, s.peerIsForwarder()); {
+	case upstream == nil:
 		return HTTP, nil
 	case !perCall:
 		return GRPC, nil
@@ -98,18 +99,22 @@ func (h autoHandler) detectHTTP2(s *setup) (Protocol, error) {
 		return "", err
 	}
 	start := sniff.StartOf(first)
-	sendsSettings := !start.Known && !start.Invalid
-	if sendsSettings { // No request has come yet. HAProxy and most gRPC libraries wait for the server's SETTINGS frame first.
+	// Known means that the first request's headers are complete. HAProxy and most gRPC libraries first wait for the server's SETTINGS frame.
+	mustSendSettings := !start.Known && !start.Invalid
+	if mustSendSettings {
 		s.stream.write([]byte(sniff.EmptySettings)) // After an error, the next read fails too.
 		s.stream.peek(firstRequestWait, func(b []byte) bool {
 			start = sniff.StartOf(b)
 			return start.Known || start.Invalid
 		})
 	}
-	if peerUpstream, _ := s.settings.grpcUpstreamFor(&s.peer, false); start.Call || !start.Known && peerUpstream != nil {
+	const asForwarder = false
+	peerUpstream, _ := s.settings.grpcUpstreamFor(&s.peer, asForwarder)
+	requestIsGRPC, noRequest := start.Call, !start.Known
+	if requestIsGRPC || noRequest && peerUpstream != nil {
 		return GRPC, nil
 	}
-	if sendsSettings {
+	if mustSendSettings {
 		return HTTP, h.dropAck(s)
 	}
 	return HTTP, nil
@@ -120,7 +125,7 @@ func (autoHandler) dropAck(s *setup) error {
 	var start sniff.HTTP2Start
 	_, err := s.stream.peekRequest(s.settings.HandshakeTimeout, func(b []byte) bool {
 		start = sniff.StartOf(b)
-		return start.Ack > 0 || start.Invalid
+		return start.Ack > 0 || start.Invalid // Ack is an offset, or 0 for none.
 	})
 	switch {
 	case err != nil:

@@ -17,23 +17,21 @@ import (
 // The result only selects the handler. That handler checks the client's access again.
 func (s *Settings) asksForMQTT(peer *access.Peer, r *http.Request) bool {
 	offer := s.offerOf(r)
-	if offer == ws.NoMQTT {
+	if offer == ws.NoMQTT { // That leaves OffersMQTT and OffersNothing (no subprotocol).
 		return false
 	}
 	asHTTP, _ := s.Decide(peer, requestOf(s.protocolOf(r), r))
-	httpRouteApplies := asHTTP.Redirected() || asHTTP.Upstream() != nil && asHTTP.Upstream().Requests != nil
+	httpRouteApplies := asHTTP.Redirected() || asHTTP.Upstream().servesHTTP()
 	if httpRouteApplies && offer == ws.OffersMQTT && asHTTP.Choice.OnlyHTTP {
 		httpRouteApplies = false // A route with protocol http leaves MQTT over WebSocket to later routes.
 	}
 	request := requestOf(MQTTOverWebSocket, r)
 	request.BeforeConnect = true
-	// Routes may match on the client id or user name, but CONNECT has not arrived yet. AnyName assumes that both will match, except on
-	// routes that refuse. It stays off if the request has no subprotocol and an HTTP route applies, because the request is then probably
-	// meant for the web application.
+	// Routes may match on the client id or user name, but CONNECT has not arrived yet. Assume that both will match (AnyName) if the request
+	// is probably MQTT: it says so, or no web application would get it.
 	request.AnyName = offer == ws.OffersMQTT || !httpRouteApplies
 	asMQTT, _ := s.Decide(peer, request)
-	to := asMQTT.Upstream()
-	leadsToBroker := to != nil && to.Upstream != nil
+	leadsToBroker := asMQTT.Upstream().servesMQTTOrTCP()
 	return leadsToBroker && (!httpRouteApplies || asMQTT.Precedes(&asHTTP))
 }
 
@@ -45,7 +43,8 @@ func (s *Settings) offerOf(r *http.Request) ws.Offer {
 	return ws.OfferOf(r)
 }
 
-// protocolOf returns the protocol that routes match on for a request that is served as HTTP.
+// protocolOf returns the protocol that routes match on for a request that is served as HTTP. With [WebSocket], routes that refuse MQTT
+// over WebSocket apply too.
 func (s *Settings) protocolOf(r *http.Request) Protocol {
 	if s.offerOf(r) == ws.OffersMQTT {
 		return WebSocket

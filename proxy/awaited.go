@@ -14,13 +14,13 @@ import (
 // It is part of the setup, and has its own list links, so that waiting allocates nothing.
 type awaitedClient struct {
 	reclaimer *reclaimer
-	setup     *setup // Only begin uses it, because other goroutines must not read a setup.
+	setup     *setup // Used only in [awaitedClient.begin], because other goroutines must not read a setup.
 	conn      *conn
 	tcp       *relay.Conn
 
 	// These do not change between begin and end.
-	headerSize int   // The size of the PROXY header. These bytes come from a load balancer, not from the client.
-	holds      slots // The slots in the listener's limits that closing this client would free.
+	headerSize int     // The size of the PROXY header. These bytes come from a load balancer, not from the client.
+	heldSlots  slotSet // The slots in the listener's limits that closing this client would free.
 
 	// The reclaimer's mutex guards these.
 	older, newer *awaitedClient
@@ -29,9 +29,8 @@ type awaitedClient struct {
 }
 
 // begin is called before the setup waits for its client.
-func (c *awaitedClient) begin() { c.reclaimer.watch(c, slotsOf(&c.setup.client, c.setup.countedIn)) }
+func (c *awaitedClient) begin() { c.reclaimer.watch(c, slotsOf(&c.setup.client, c.setup.slotsHeld)) }
 
-// end is called when the setup no longer waits for its client.
 func (c *awaitedClient) end() { c.reclaimer.unwatch(c) }
 
 // awaitedList is a doubly linked list of clients, in the order in which their steps began. The [reclaimer] that owns it does the locking.

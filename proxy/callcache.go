@@ -14,12 +14,12 @@ const maxCachedHeaders = 32
 //
 // The zero value is empty. Only the connection's [callGate] uses the cache, so it has no lock.
 type callCache struct {
-	settings weak.Pointer[Settings] // An idle connection must not keep the settings from before a reload in memory.
-	byHeader map[*grpcrelay.Header]grpcrelay.Admission
+	settings weak.Pointer[Settings]                    // An idle connection must not keep the settings from before a reload in memory.
+	byHeader map[*grpcrelay.Header]grpcrelay.Admission // Equal headers usually share one pointer.
 }
 
 // find returns the admission of an earlier call with the same header, if it is still valid.
-func (c *callCache) find(s *Settings, from *sender, h *grpcrelay.Header) (grpcrelay.Admission, bool) {
+func (c *callCache) find(s *Settings, from *peerInfo, h *grpcrelay.Header) (grpcrelay.Admission, bool) {
 	a, found := c.byHeader[h]
 	if !found || c.settings.Value() != s || !s.allowsCachedDecisions(from) {
 		return grpcrelay.Admission{}, false
@@ -28,7 +28,7 @@ func (c *callCache) find(s *Settings, from *sender, h *grpcrelay.Header) (grpcre
 }
 
 // add caches the admission of a call, unless find could never return it. If the cache is outdated or full, it is emptied first.
-func (c *callCache) add(s *Settings, from *sender, h *grpcrelay.Header, a grpcrelay.Admission) {
+func (c *callCache) add(s *Settings, from *peerInfo, h *grpcrelay.Header, a grpcrelay.Admission) {
 	if !h.Repeats() || !s.allowsCachedDecisions(from) {
 		return
 	}
@@ -39,8 +39,8 @@ func (c *callCache) add(s *Settings, from *sender, h *grpcrelay.Header, a grpcre
 	c.byHeader[h] = a
 }
 
-// allowsCachedDecisions reports whether an earlier admission of the sender under these settings is still valid. It is checked for every
+// allowsCachedDecisions reports whether an earlier admission of the peer under these settings is still valid. It is checked for every
 // call, because address lists, blocks and the validity of a certificate can change without a reload.
-func (s *Settings) allowsCachedDecisions(from *sender) bool {
+func (s *Settings) allowsCachedDecisions(from *peerInfo) bool {
 	return s.Upholds(&from.peer) && s.checkHandshake(from.handshake) == nil
 }

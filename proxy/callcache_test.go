@@ -15,7 +15,7 @@ type listFile struct{ matches bool }
 func (f *listFile) Match(netip.Addr) bool { return f.matches }
 
 func TestAnAdmissionIsRememberedOnlyWhileItHolds(t *testing.T) {
-	from := &sender{peer: access.SavedPeer{Header: proxyheader.Header{Source: netip.MustParseAddrPort("192.0.2.1:1")}}.Restore()}
+	from := &peerInfo{peer: access.SavedPeer{Header: proxyheader.Header{Source: netip.MustParseAddrPort("192.0.2.1:1")}}.Restore()}
 	header, deny, blocked := grpcrelay.NewHeader("/a.B/C"), new(listFile), false
 	s := new(Settings)
 	s.Deny = deny

@@ -15,22 +15,22 @@ import (
 // callGate decides for each call on one gRPC connection whether it is allowed, and which upstream gets it. It implements [grpcrelay.Gate],
 // and so runs in the event loop.
 type callGate struct {
-	sender
-	conn         *conn
-	carrier      Calls // The upstream that reads the connection, and passes on the calls that are routed to other upstreams.
-	routeCounted bool  // The whole connection was counted in the route statistics, so its calls are not.
+	peerInfo
+	conn          *conn
+	upstream      Calls // The gRPC upstream that reads the connection. It passes on the calls that are routed to other upstreams.
+	routedPerCall bool  // The route statistics count each call, instead of the connection.
 
 	cache callCache
 }
 
-// callsPair is the [relay.Pair] of a gRPC connection. It adds the gate, so that other code can look up the peer.
-type callsPair struct {
+// grpcPair is the [relay.Pair] of a gRPC connection. It adds the gate, so that other code can look up the peer.
+type grpcPair struct {
 	relay.Pair
 	gate *callGate
 }
 
-// serve calls add, which gives the connection to g.carrier. The connection counts in Listener.grpcConns until it ends.
-func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) (relay.Pair, error) {
+// addConn calls add, which gives the connection to g.upstream. The connection counts in Listener.grpcConns until it ends.
+func (g *callGate) addConn(add func(done func(relay.Result)) (relay.Pair, error)) (relay.Pair, error) {
 	grpcConns := &g.conn.listener.grpcConns
 	grpcConns.Add(1)
 	pair, err := add(func(res relay.Result) {
@@ -41,19 +41,19 @@ func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) 
 		grpcConns.Add(-1)
 		return nil, err
 	}
-	return &callsPair{pair, g}, nil
+	return &grpcPair{pair, g}, nil
 }
 
 // Admit applies the listener's current access rules and routes to a call. A reload, a changed address list or a block can change the
 // result while the connection is open.
 func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	s := g.conn.listener.settings.Load()
-	if a, found := g.cache.find(s, &g.sender, h); found {
+	if a, found := g.cache.find(s, &g.peerInfo, h); found {
 		return a
 	}
 	a := g.decide(s, h)
 	if a.Code == codes.OK {
-		g.cache.add(s, &g.sender, h, a)
+		g.cache.add(s, &g.peerInfo, h, a)
 	}
 	return a
 }
@@ -67,16 +67,17 @@ func (g *callGate) HeaderTooLarge(authority, path string) {
 	g.conn.logRequest(r, nil)
 }
 
+// decide may also close the connection if the current settings need a new TLS handshake.
 func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission {
 	fields := h.Forwarded()
 	request := &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()}
-	d, release, refused := g.conn.listener.decideRequest(s, &g.sender, request)
-	closeReason := g.reasonToReconnect(s, &d.Client, refused)
+	d, release, refused := g.conn.listener.decideRequest(s, &g.peerInfo, request)
+	closeReason := g.reasonForNewHandshake(s, &d.Client, refused)
 	forcesReconnect := closeReason != "" && g.mayForceReconnect(h.Path(), refused)
 	if forcesReconnect && !g.conn.closing.Swap(true) {
-		go g.conn.closeGracefully(closeReason, 0) // Closing calls back into the carrier, which Admit must not do synchronously.
+		go g.conn.closeGracefully(closeReason, noExtraWait) // Closing calls back into the upstream, which Admit must not do synchronously.
 	}
-	if !g.routeCounted {
+	if g.routedPerCall {
 		g.conn.listener.routed.add(d.Choice)
 	}
 	if refused == nil && (d.Upstream() == nil || d.Upstream().Calls == nil) {
@@ -86,10 +87,11 @@ func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission 
 	if refused != nil {
 		a.Code, a.Text = grpcStatusOf(refused.reason), "mqedge: "+refused.text()
 		if refused.reason == reason.NoRoute { // Add this detail only after a.Text is set. The client must not learn about the routes.
-			refused.err = s.missingServerName(&g.conn.client, &g.peer, request)
+			refused.err = s.explainMissingSNI(&g.conn.client, &g.peer, request)
 		}
+		forwardedAddr := d.Client.Named().Addr() // From a header such as X-Forwarded-For, or zero.
 		g.conn.logRequest(accesslog.Record{
-			Status: refused.status, Reason: refused.reason, ForwardedAddr: d.Client.Named().Addr(),
+			Status: refused.status, Reason: refused.reason, ForwardedAddr: forwardedAddr,
 			Method: http.MethodPost, Host: h.Authority(), Path: h.Path(), HTTPVersion: "HTTP/2.0",
 		}, refused.err)
 		return a
@@ -98,7 +100,7 @@ func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission 
 	if d.Client.Forwarded() {
 		a.ForwardedFor, a.Source = d.Client.ForwardedFor(), d.Client.Named().Addr()
 	}
-	if to := d.Upstream().Calls; to != g.carrier {
+	if to := d.Upstream().Calls; to != g.upstream {
 		a.Destination = to
 	}
 	return a

@@ -21,31 +21,36 @@ import (
 // while the client connects, the [setup] changes a private copy, and then copies that to the [conn].
 type client struct {
 	connect       packedConnect
-	extra         *extra // Never nil. It may be shared with other clients, so change it only through editExtra or setExtra.
+	extra         *clientExtra // Never nil. It may be shared with other clients, so change it only through editExtra or setExtra.
 	peerIP        [16]byte
 	peerPort      uint16
 	keepAlive     uint16 // in seconds, from CONNECT or the endpoint's Server Keep Alive; 0 for none
-	connackCode   int16  // the code in the CONNACK that the client got: 0 = accepted, above 0 = refused, -1 = no CONNACK
+	connackCode   int16  // the code in the CONNACK that the client got, or noConnack
 	protocolIndex byte   // index into protocols
 	tlsVersion    tlsVersion
 }
 
-// extra has the fields of a [client] that most clients without TLS do not need.
-type extra struct {
-	proxied  netip.AddrPort // the client according to the PROXY header; zero without one
-	reported *reported      // nil unless a load balancer, or the ClientHello in TLS passthrough, describes the client
-	zone     *string        // the IPv6 zone of the peer's address, or nil
-	tls      tlsInfo
-	chains   *certs.Chains      // nil without a client certificate, and for some connections adopted from older versions
-	request  *routedRequest     // nil unless a route depends on it
-	details  *accesslog.Details // nil unless the format of the access log needs them
+const noConnack = -1
+
+func (c *client) connackAccepted() bool { return c.connackCode == 0 }
+func (c *client) connackRefused() bool  { return c.connackCode > 0 }
+
+// clientExtra has the optional fields of a [client]. Most clients without TLS need none of them.
+type clientExtra struct {
+	proxyHeaderAddr netip.AddrPort  // zero without a PROXY header
+	reported        *reportedClient // nil unless a load balancer, or the ClientHello in TLS passthrough, describes the client
+	zone            *string         // the IPv6 zone of the peer's address, or nil
+	tls             tlsInfo
+	chains          *certs.Chains      // nil without a client certificate, and for some connections adopted from older versions
+	request         *routedRequest     // nil unless a route depends on it
+	details         *accesslog.Details // nil unless the format of the access log needs them
 }
 
-// noExtra is shared by all clients whose extra is empty.
-var noExtra = new(extra)
+// noExtra is the shared empty value.
+var noExtra = new(clientExtra)
 
-// reported is what trusted load balancers say about the client, in addition to its address in a PROXY header.
-type reported struct {
+// reportedClient is what trusted load balancers say about the client, in addition to its address in a PROXY header.
+type reportedClient struct {
 	client     netip.AddrPort // according to X-Forwarded-For or Forwarded; zero without them
 	commonName string         // from the client's verified certificate, or ""; never from the load balancer's own
 	serverName string         // the SNI that the client has sent to the first load balancer
@@ -55,7 +60,7 @@ type reported struct {
 type routedRequest struct{ host, path string }
 
 func newClient(peer netip.AddrPort) client {
-	c := client{extra: noExtra, peerIP: peer.Addr().As16(), peerPort: peer.Port(), connackCode: -1}
+	c := client{extra: noExtra, peerIP: peer.Addr().As16(), peerPort: peer.Port(), connackCode: noConnack}
 	if zone := peer.Addr().Zone(); zone != "" {
 		c.editExtra().zone = new(zone)
 	}
@@ -63,20 +68,21 @@ func newClient(peer netip.AddrPort) client {
 }
 
 // editExtra replaces c.extra with a private copy (copy on write), which the caller may change.
-func (c *client) editExtra() *extra {
+func (c *client) editExtra() *clientExtra {
 	c.extra = new(*c.extra)
 	return c.extra
 }
 
-// setExtra replaces extra. It allocates only if x cannot be shared.
-func (c *client) setExtra(x extra, shared *tlsExtras) {
-	if c.tlsVersion == withoutTLS { // Otherwise a load balancer has reported the client's version, which stays.
+// setExtra replaces c.extra, and allocates only if x cannot be shared. It also sets c.tlsVersion from x, unless a version is already set,
+// for example from a PROXY header.
+func (c *client) setExtra(x clientExtra, shared *tlsExtras) {
+	if c.tlsVersion == withoutTLS {
 		c.tlsVersion = tlsVersionOf(x.tls.version)
 	}
 	switch {
-	case x == extra{}:
+	case x == clientExtra{}:
 		c.extra = noExtra
-	case x == extra{tls: x.tls} && x.tls.clientCN == "":
+	case x == clientExtra{tls: x.tls} && x.tls.clientCN == "":
 		c.extra = shared.intern(x.tls)
 	default:
 		c.extra = new(x)
@@ -93,7 +99,8 @@ func (c *client) setTLS(t tlsInfo, chains *certs.Chains, shared *tlsExtras) {
 // applyConnack stores the code of an endpoint's CONNACK, and any client id, session expiry and keepalive that it overrides.
 func (c *client) applyConnack(r *reach.Response) {
 	packed := &c.connect
-	if c.keepAlive = packed.keepAlive; !r.Complete {
+	c.keepAlive = packed.keepAlive
+	if !r.Complete { // No whole CONNACK has arrived.
 		return
 	}
 	c.connackCode = int16(r.ReasonCode)
@@ -108,7 +115,7 @@ func (c *client) applyConnack(r *reach.Response) {
 	}
 }
 
-func (c *client) protocol() *protocol { return &protocols[c.protocolIndex] }
+func (c *client) protocol() *protocolProperties { return &protocols[c.protocolIndex] }
 
 // tls returns nil without TLS.
 func (c *client) tls() *tlsInfo {
@@ -117,6 +124,8 @@ func (c *client) tls() *tlsInfo {
 	}
 	return nil
 }
+
+func (c *client) alpn() string { return c.extra.tls.alpn }
 
 // cipher returns the cipher suite of the client's own TLS connection, or 0 unless mqedge terminates that connection.
 func (c *client) cipher() uint16 {
@@ -140,8 +149,8 @@ func (c *client) realAddr() netip.AddrPort {
 	switch x := c.extra; {
 	case x.reported != nil && x.reported.client.IsValid():
 		return x.reported.client
-	case x.proxied.IsValid():
-		return x.proxied
+	case x.proxyHeaderAddr.IsValid():
+		return x.proxyHeaderAddr
 	}
 	return c.peer()
 }
@@ -170,11 +179,13 @@ func (c *client) isPersistent() bool { return c.connect.expiry > 0 && c.connect.
 // resumes reports whether the client asks to resume its MQTT session when it connects.
 func (c *client) resumes() bool { return c.isPersistent() && c.connect.flags&cleanStart == 0 }
 
+const sessionUnknown = served.Untold
+
 // sessionStatus returns whether the endpoint has resumed the client's session. applyConnack must have been called with r.
 func (c *client) sessionStatus(r *reach.Response) served.Session {
 	switch {
-	case c.connackCode != 0, !c.resumes(), c.connect.level == mqtt.Level31: // MQTT 3.1 has no Session Present.
-		return served.Untold
+	case !c.connackAccepted(), !c.resumes(), c.connect.level == mqtt.Level31: // MQTT 3.1 has no Session Present.
+		return sessionUnknown
 	case r.SessionPresent:
 		return served.Resumed
 	}
@@ -249,7 +260,7 @@ type packedConnect struct {
 	names     string // the client id, directly followed by the user name
 	idSize    uint16 // the length of the client id in names
 	keepAlive uint16
-	expiry    uint16 // the session expiry in seconds, from CONNECT or CONNACK; see noExpiry
+	expiry    uint16 // the session expiry in seconds, from CONNECT or CONNACK
 	level     byte   // the MQTT protocol level; 0 without CONNECT
 	flags     byte
 }
@@ -260,17 +271,17 @@ const (
 	assignedID // the endpoint chose the client id in its CONNACK
 )
 
-// noExpiry stands for a session expiry that is unknown, or longer than the 18 hours that fit into 16 bits. Nothing waits that long for a
+// longOrUnknownExpiry replaces a session expiry that is unknown, or above the 18 hours that fit into 16 bits. Nothing waits that long for a
 // session to expire.
-const noExpiry = math.MaxUint16
+const longOrUnknownExpiry = math.MaxUint16
 
-func packExpiry(seconds uint32) uint16 { return uint16(min(seconds, noExpiry)) }
+func packExpiry(seconds uint32) uint16 { return uint16(min(seconds, longOrUnknownExpiry)) }
 
 func (packed *packedConnect) assigned() bool { return packed.flags&assignedID != 0 }
 
-// expiresAfter returns how long the session outlives the connection, or 0 if no end is known.
+// expiresAfter returns how long the session outlives the connection. It also returns 0 if that is not known.
 func (packed *packedConnect) expiresAfter() time.Duration {
-	if packed.expiry == noExpiry {
+	if packed.expiry == longOrUnknownExpiry {
 		return 0
 	}
 	return time.Duration(packed.expiry) * time.Second
@@ -290,7 +301,7 @@ func packConnect(c mqtt.Connect) packedConnect {
 		packed.flags = cleanStart
 	}
 	if c.Persistent() {
-		packed.expiry = cmp.Or(packExpiry(c.SessionExpiry), noExpiry)
+		packed.expiry = cmp.Or(packExpiry(c.SessionExpiry), longOrUnknownExpiry) // MQTT 3 has no session expiry field.
 	}
 	return packed
 }
@@ -302,25 +313,25 @@ func (packed *packedConnect) unpack() mqtt.Connect {
 	}
 }
 
-// tlsExtras interns the extras that have nothing but TLS data. Most clients of a listener use the same server name, version and cipher
-// suite, so they share one extra, which saves 200 bytes per connection.
+// tlsExtras interns the [clientExtra] values that have nothing but TLS data. Most clients of a listener use the same server name, version
+// and cipher suite. Sharing one value saves 200 bytes per connection.
 type tlsExtras struct {
 	mu     sync.Mutex
-	byInfo map[tlsInfo]*extra
+	byInfo map[tlsInfo]*clientExtra
 }
 
-// maxTLSExtras limits the map, because clients choose the server names. A full map is cleared, and connections keep their extras.
+// maxTLSExtras limits the map, because clients choose the server names. A full map is cleared.
 const maxTLSExtras = 256
 
-func (e *tlsExtras) intern(info tlsInfo) *extra {
+func (e *tlsExtras) intern(info tlsInfo) *clientExtra {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	x := e.byInfo[info]
 	if x == nil {
 		if e.byInfo == nil || len(e.byInfo) >= maxTLSExtras {
-			e.byInfo = make(map[tlsInfo]*extra)
+			e.byInfo = make(map[tlsInfo]*clientExtra)
 		}
-		x = &extra{tls: info}
+		x = &clientExtra{tls: info}
 		e.byInfo[info] = x
 	}
 	return x

@@ -19,12 +19,15 @@ const qos2Wait = 10 * time.Second
 // Docker kills a process after 10 s.
 const qos2WaitAtShutdown = 5 * time.Second
 
+// noExtraWait, as the maximum wait of a graceful close, allows only the minimum that applies anyway, such as qos2Wait.
+const noExtraWait time.Duration = 0
+
 // Kick closes the connections of an MQTT client id, and returns how many there were.
 func (l *Listener) Kick(clientID string) (closed int) {
 	filter := group.Filter{ClientID: clientID}
 	for c := range l.conns.each {
 		if clientID != "" && c.matches(&filter) {
-			c.Close(reason.Kicked, 0)
+			c.Close(reason.Kicked, noExtraWait)
 			closed++
 		}
 	}
@@ -45,14 +48,15 @@ func (c *conn) Close(why string, within time.Duration) {
 	}
 }
 
-// closeForShutdown closes the connection gracefully. On a listener with protocol mqtt, a client that has not sent CONNECT yet is closed at
-// once. With TemporaryConnack, it may send its CONNECT first, and is then refused with a CONNACK.
+// closeForShutdown closes the connection gracefully. But on a listener with protocol mqtt, a client that has not sent CONNECT yet is closed
+// at once, unless the settings ask to refuse it with a CONNACK.
 func (c *conn) closeForShutdown(maxWait time.Duration) {
 	s := c.listener.settings.Load()
 	getsNoResponse := s.Protocol == MQTT && !s.TemporaryConnack
-	if !getsNoResponse || !c.closeBefore(phaseFirstMessage, reason.Shutdown) {
-		c.closeGracefully(reason.Shutdown, maxWait)
+	if getsNoResponse && c.closeNowUnlessReached(phaseFirstMessage, reason.Shutdown) {
+		return
 	}
+	c.closeGracefully(reason.Shutdown, maxWait)
 }
 
 // closeKicked closes a connection that an operator has kicked. HTTP connections, and gRPC connections from a blocked address, are closed at
@@ -65,21 +69,24 @@ func (c *conn) closeKicked(maxWait time.Duration) {
 		c.closeNow(reason.Kicked)
 		return
 	}
-	c.closeSoon(reason.Kicked, maxWait)
+	c.closeOrAbortSetup(reason.Kicked, maxWait)
 }
 
-// closeSoon is like closeGracefully, but closes at once if the connection is still being set up and no CONNACK was sent.
-func (c *conn) closeSoon(why string, maxWait time.Duration) {
-	if !c.closeBefore(phaseConnackSent, why) {
+// closeOrAbortSetup closes gracefully, or at once if the connection is still being set up and no CONNACK was sent.
+func (c *conn) closeOrAbortSetup(why string, maxWait time.Duration) {
+	if !c.closeNowUnlessReached(phaseConnackSent, why) {
 		c.closeGracefully(why, maxWait)
 	}
 }
 
 // closeNow ends the connection without a final packet.
-func (c *conn) closeNow(why string) { c.closeBefore(math.MaxUint8, why) }
+func (c *conn) closeNow(why string) {
+	const neverReached phase = math.MaxUint8
+	c.closeNowUnlessReached(neverReached, why)
+}
 
-// closeBefore is like closeNow, but does nothing if the connection has reached phase p. It reports whether it has closed the connection.
-func (c *conn) closeBefore(p phase, why string) bool {
+// closeNowUnlessReached reports whether it did close.
+func (c *conn) closeNowUnlessReached(p phase, why string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.phase >= p {
@@ -90,16 +97,15 @@ func (c *conn) closeBefore(p phase, why string) bool {
 	return true
 }
 
-// closeGracefully closes the connection at the next packet boundary. It waits up to maxWait for an open QoS 2 exchange. A client that is
-// not served yet is refused after its CONNECT.
+// closeGracefully closes the connection at the next packet boundary. It waits up to maxWait for an open QoS 2 exchange. During the setup,
+// c.pair is a [pendingPair], which only records the close. The setup then refuses the client after its CONNECT.
 func (c *conn) closeGracefully(why string, maxWait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.closePair(why, maxWait)
+	c.closeGracefullyLocked(why, maxWait)
 }
 
-// closePair is closeGracefully with c.mu held.
-func (c *conn) closePair(why string, maxWait time.Duration) {
+func (c *conn) closeGracefullyLocked(why string, maxWait time.Duration) {
 	if why == reason.Rebalanced || why == reason.Rerouted {
 		maxWait = max(maxWait, qos2Wait)
 	}
@@ -120,7 +126,7 @@ func (c *conn) finalPacket(why string) []byte {
 	// Some libraries never connect again after a DISCONNECT, so clients that are expected back get none by default.
 	wanted := why == reason.Kicked || c.listener.settings.Load().SendDisconnect
 	var packet []byte
-	if wanted && c.client.connect.level == mqtt.Level5 && c.client.connackCode == 0 {
+	if wanted && c.client.connect.level == mqtt.Level5 && c.client.connackAccepted() {
 		packet = mqtt.AppendDisconnect(nil, disconnectCode(why))
 	}
 	return f.frameLast(packet, ws.CloseGoingAway)

@@ -20,24 +20,24 @@ type conn struct {
 	next, prev   *conn // links in the listener's [table]
 	id           uint64
 	acceptOffset time.Duration // the time of the accept, relative to listener.created
-	// packets tracks the MQTT packet boundaries, unless the endpoint speaks WebSocket. It is not a pointer, because a separate allocation
+	// follower tracks the MQTT packet boundaries, unless the endpoint speaks WebSocket. It is not a pointer, because a separate allocation
 	// would take three times its size.
-	packets mqtt.Follower
-	closing atomic.Bool // The connection is being closed, has ended, or was handed over to another process.
+	follower mqtt.Follower
+	closing  atomic.Bool // The connection is being closed, has ended, or was handed over to another process.
 
 	// mu guards the remaining fields, with these exceptions once the connection is served:
 	//   - client and the byte counts no longer change, and may be read without mu.
-	//   - The code that ends the connection uses countedIn and endpoint without mu. By then no live move can change endpoint.
-	mu            sync.Mutex
-	phase         phase
-	countedIn     limitSet        // the limits in which the connection holds a slot
-	moveObstacle  takeover.Reason // what in CONNECT or CONNACK rules out a live move (a change of endpoint without a reconnect)
-	routedByShare bool            // a route with a share (a percentage of clients) decides the client's upstream, or once did
-	setupBytesIn  uint32          // from the client
-	setupBytesOut uint32          // to the client
-	pair          relay.Pair      // The relayed sockets; never nil. A [pendingPair] or a running live move may stand in for them.
-	client        client
-	endpoint      endpointLink
+	//   - The code that ends the connection uses slotsHeld and endpoint without mu. By then no live move can change endpoint.
+	mu              sync.Mutex
+	phase           phase
+	slotsHeld       limitSet        // the limits in which the connection holds a slot
+	moveObstacle    takeover.Reason // what in CONNECT or CONNACK rules out a live move (a change of endpoint without a reconnect)
+	routedByShare   bool            // the client meets the conditions of a route for a percentage of clients, or once did
+	setupFromClient uint32          // bytes
+	setupToClient   uint32          // bytes
+	pair            relay.Pair      // The relayed sockets; never nil. A [pendingPair] or a running live move may stand in for them.
+	client          client
+	endpoint        endpointLink
 }
 
 // phase is how far a connection has come.
@@ -65,13 +65,14 @@ func (c *conn) setPhase(p phase) {
 	c.phase = p
 }
 
-// serve calls add, which takes ownership of the sockets, and replaces the pending pair with its result.
+// serve calls add, which takes ownership of the sockets. Its result replaces pending, the placeholder that has recorded any close that was
+// requested during the setup.
 func (c *conn) serve(pending *pendingPair, add func() (relay.Pair, error)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	closeReason, aborted := pending.state()
+	closeReason, aborted := pending.requestedClose()
 	if aborted {
-		return &refusal{status: 503}
+		return closingRefusal()
 	}
 	c.countServed(1) // This comes before add, because the connection may end at once.
 	pair, err := add()
@@ -81,7 +82,7 @@ func (c *conn) serve(pending *pendingPair, add func() (relay.Pair, error)) error
 	}
 	c.pair, c.phase = pair, phaseServed
 	if closeReason != "" { // A graceful close was requested during the setup, too late for a refusal.
-		c.closePair(closeReason, 0)
+		c.closeGracefullyLocked(closeReason, noExtraWait)
 	}
 	return nil
 }
@@ -93,28 +94,33 @@ func (c *conn) finishRefused(rec accesslog.Record) {
 	c.finish(rec)
 }
 
+// neutralOutcome releases a lease without counting for or against the endpoint's health.
+const neutralOutcome = balancer.Broken
+
 // done is called when both ends of a served connection are closed.
 func (c *conn) done(res relay.Result) {
 	outcome := balancer.Served
-	if res.Reason == relay.UpstreamReset || c.client.connackCode > 0 { // A code above 0 is a refusal.
-		outcome = balancer.Broken // This counts neither for nor against the endpoint's health.
+	if res.Reason == relay.UpstreamReset || c.client.connackRefused() {
+		outcome = neutralOutcome
 	}
 	c.release(outcome)
 	why, status := c.countEnd(res)
 	end := c.recordEnd(res, why)
 	c.trackReconnect(&end)
 	c.recordLoginEnd(res)
+	setupFromEndpoint := c.setupToClient // CONNACK and any AUTH, counted as the client got them.
 	c.finish(accesslog.Record{
 		Status: status, Reason: why, Error: c.recordFailure(res, &end),
 		DisconnectBy: end.Disconnect.Sender.String(), DisconnectCode: end.Disconnect.Code,
 		BytesReceived: res.FromClient, BytesSent: res.ToClient,
-		UpstreamBytesSent: uint64(c.endpoint.setupBytesSent) + res.ToUpstream, UpstreamBytesReceived: uint64(c.setupBytesOut) + res.FromUpstream,
+		UpstreamBytesSent:     uint64(c.endpoint.setupToEndpoint) + res.ToUpstream,
+		UpstreamBytesReceived: uint64(setupFromEndpoint) + res.FromUpstream,
 	})
 }
 
 // countServed adds n, which is 1 or -1, to the listener's gauges of served connections.
 func (c *conn) countServed(n int) {
-	c.listener.servedByUsage.change(usageOf(&c.client, c.endpoint.lease.Upstream()), n)
+	c.listener.servedByKind.change(connKindOf(&c.client, c.endpoint.lease.Upstream()), n)
 	if chains := c.client.extra.chains; chains != nil {
 		c.listener.issuers.change(chains.Issuer(), n)
 	}
@@ -129,14 +135,14 @@ func (c *conn) release(outcome balancer.Outcome) {
 func (c *conn) finish(rec accesslog.Record) {
 	l := c.listener
 	c.unregister()
-	r := l.records.Get().(*pooledRecord)
+	r := l.logRecords.Get().(*pooledRecord)
 	*r = pooledRecord{Record: rec}
-	r.BytesReceived += uint64(c.setupBytesIn)
-	r.BytesSent += uint64(c.setupBytesOut)
+	r.BytesReceived += uint64(c.setupFromClient)
+	r.BytesSent += uint64(c.setupToClient)
 	c.describe(r)
 	l.accessLog.Load().Log(&r.Record)
 	*r = pooledRecord{} // keep no references to the connection
-	l.records.Put(r)
+	l.logRecords.Put(r)
 	l.serving.Done()
 }
 
@@ -144,5 +150,5 @@ func (c *conn) unregister() {
 	l := c.listener
 	c.closing.Store(true)
 	l.conns.remove(c)
-	l.limiter.release(slotsOf(&c.client, c.countedIn))
+	l.limiter.release(slotsOf(&c.client, c.slotsHeld))
 }

@@ -24,7 +24,7 @@ type Connection struct {
 	Endpoint   string         `json:"endpoint"`
 	Name       string         `json:"endpoint_name,omitempty"`
 	Node       string         `json:"endpoint_node,omitempty"`
-	TLSVersion string         `json:"tls_version"` // such as 1.2; the client's own, not a load balancer's; "" without TLS
+	TLSVersion string         `json:"tls_version"` // the client's own, not a load balancer's, such as 1.2 or "unknown"; "" without TLS
 	TLSCipher  string         `json:"tls_cipher"`  // "" if a load balancer terminates TLS
 	ServerName string         `json:"server_name"`
 	CommonName string         `json:"common_name"`  // from the verified client certificate; tls.identity can select another field
@@ -37,7 +37,7 @@ type Connection struct {
 	CanMove    bool           `json:"can_move"`      // whether a live move to another endpoint is possible
 	Obstacle   string         `json:"move_obstacle"` // what prevents a live move; "" if nothing does
 
-	Edge string `json:"edge,omitempty"` // Only a search on all edges sets it.
+	Edge string `json:"edge,omitempty"` // The mqedge instance. Only a search on all instances sets it.
 }
 
 // connectionJSON is the JSON form of a [Connection]. A client id can be any bytes, but JSON strings are UTF-8. For an id that is not valid
@@ -113,30 +113,30 @@ func (l *Listener) Clients() iter.Seq[*group.Client] {
 	return func(yield func(*group.Client) bool) {
 		var traits group.Client
 		l.conns.each(func(c *conn) bool {
-			traits = c.traits()
+			traits = c.listedTraits()
 			return yield(&traits)
 		})
 	}
 }
 
 func (c *conn) matches(f *group.Filter) bool {
-	traits := c.traits()
+	traits := c.listedTraits()
 	return f.Matches(&traits)
 }
 
-// traits returns the values that filters match on, as [Connection] shows them. For an HTTP or gRPC connection from a load balancer, the
-// address is the load balancer's. [conn.Traits] differs only in that address.
-func (c *conn) traits() group.Client {
+// listedTraits returns the values that filters match on, as [Connection] shows them. For an HTTP or gRPC connection from a load balancer,
+// the address is the load balancer's.
+func (c *conn) listedTraits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.traitsLocked()
+	return c.listedTraitsLocked()
 }
 
-// traitsLocked does not allocate, because it is called for a million connections at a time.
-func (c *conn) traitsLocked() group.Client {
-	lease, dedicated := c.traffic().lease()
+// listedTraitsLocked does not allocate, because it is called for a million connections at a time.
+func (c *conn) listedTraitsLocked() group.Client {
+	lease, dedicated := c.protocolState().latestLease()
 	p, connect := c.client.protocol(), c.client.connect.unpack()
-	mayCarryMQTT := dedicated || !p.requests && !p.calls // An upgraded HTTP connection has a dedicated endpoint, and may carry anything.
+	mayCarryMQTT := dedicated || !p.isHTTP && !p.isGRPC // An upgraded HTTP connection has a dedicated endpoint, and may carry anything.
 	t := group.Client{
 		ClientID: connect.ClientID, Username: connect.Username, MQTTVersion: connect.Version(),
 		Unidentified: connect.Level == 0 && mayCarryMQTT,
@@ -153,7 +153,7 @@ func (c *conn) traitsLocked() group.Client {
 func (c *conn) snapshot() Connection {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	lease, _ := c.traffic().lease()
+	lease, _ := c.protocolState().latestLease()
 	connect := c.client.connect.unpack()
 	d := Connection{
 		ID: c.id, Listener: c.listener.name, Peer: c.client.peer(), Client: c.client.realAddr(), Since: c.acceptedAt(),
@@ -162,10 +162,9 @@ func (c *conn) snapshot() Connection {
 		Version: connect.Version(), KeepAlive: connect.KeepAlive, TLSVersion: c.client.tlsVersion.String(),
 	}
 	d.Obstacle = c.obstacle()
-	noLiveRoute := c.client.protocol().mqtt() && c.phase >= phaseServed && c.liveRoute() == nil
-	// Usually, noLiveRoute means that the client's upstream does not enable live moves. But a change of websocket.terminate can also remove
-	// the route to that upstream. TerminateChanged is then the real obstacle.
-	if noLiveRoute && d.Obstacle != served.TerminateChanged {
+	liveMovesOff := c.client.protocol().mqtt() && c.phase >= phaseServed && c.liveMoveRoute() == nil
+	// The route to the client's upstream may be gone only because websocket.terminate has changed. That is then the obstacle to report.
+	if liveMovesOff && d.Obstacle != served.TerminateChanged {
 		d.Obstacle = served.NotEnabled
 	}
 	d.CanMove = d.Obstacle == ""
@@ -174,7 +173,7 @@ func (c *conn) snapshot() Connection {
 	}
 	if c.phase >= phaseServed {
 		in, out := c.pair.Bytes()
-		d.BytesIn, d.BytesOut = uint64(c.setupBytesIn)+in, uint64(c.setupBytesOut)+out
+		d.BytesIn, d.BytesOut = uint64(c.setupFromClient)+in, uint64(c.setupToClient)+out
 		d.CommonName, d.ServerName = c.client.commonName(), c.client.serverName()
 		d.TLSCipher = cipherName(c.client.cipher())
 	}

@@ -83,7 +83,7 @@ func (l *connectionLimit) admitWaiting() {
 	}
 }
 
-// enqueue adds a connection to the queue. It returns nil if the length of the queue has reached limit.
+// enqueue returns nil if the length of the queue has reached limit.
 func (l *connectionLimit) enqueue(stream *relay.Conn, limit int) *list.Element {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -27,22 +27,22 @@ func (l *Listener) Conns() iter.Seq[served.Conn] {
 	}
 }
 
-// traffic says which endpoints a connection uses. [requests] implements it for HTTP, which picks an endpoint for each request, and
+// protocolState hides how a connection uses endpoints. [requests] implements it for HTTP, which picks an endpoint for each request, and
 // [oneEndpoint] for all other protocols. The methods are called with conn.mu held.
-type traffic interface {
-	// lease returns the lease of the latest endpoint. dedicated means that this endpoint serves the whole connection, not just one request.
-	lease() (l balancer.Lease, dedicated bool)
+type protocolState interface {
+	// latestLease returns the lease of the latest endpoint. dedicated means that it serves the whole connection, not just one request.
+	latestLease() (l balancer.Lease, dedicated bool)
 	// destination implements [served.Conn].Destination for a connection with a dedicated endpoint, under the given settings.
 	destination(s *Settings) (upstream string, routedByShare bool)
-	// responses returns the HTTP responses of unknown length that are in progress.
-	responses() []served.Conn
+	// endlessResponses returns the HTTP responses of unknown length that are in progress.
+	endlessResponses() []served.Conn
 	// closeIfIdle closes an HTTP connection as soon as no request is in progress.
 	closeIfIdle(why string)
 }
 
-// traffic must be called with c.mu held.
-func (c *conn) traffic() traffic {
-	if t, ok := c.pair.(traffic); ok {
+// protocolState must be called with c.mu held. For HTTP, c.pair is a [requests].
+func (c *conn) protocolState() protocolState {
+	if t, ok := c.pair.(protocolState); ok {
 		return t
 	}
 	return oneEndpoint{c}
@@ -51,7 +51,7 @@ func (c *conn) traffic() traffic {
 func (c *conn) endlessResponses() []served.Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.traffic().responses()
+	return c.protocolState().endlessResponses()
 }
 
 // Info implements [served.Conn].
@@ -60,14 +60,14 @@ func (c *conn) Info() served.Info {
 	defer c.mu.Unlock()
 	p, connect := c.client.protocol(), &c.client.connect
 	info := served.Info{
-		Listener: c.listener.name, Since: c.acceptedAt(), Calls: c.mayCall(), Opaque: p.opaque,
+		Listener: c.listener.name, Since: c.acceptedAt(), Calls: c.mayBeGRPCLocked(), Opaque: p.isRawTCP,
 		ClientID: connect.unpack().ClientID, Assigned: connect.assigned(), Persistent: c.client.isPersistent(), Key: c.client.reconnectKey(),
 		Expiry: connect.expiresAfter(),
 	}
-	if lease, dedicated := c.traffic().lease(); dedicated {
-		info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), !p.mqtt()
+	if lease, dedicated := c.protocolState().latestLease(); dedicated {
+		info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), !p.mqtt() // Opaque (unparsed) includes upgraded HTTP.
 	}
-	info.Orphaned = p.mqtt() && c.isOrphaned()
+	info.Orphaned = p.mqtt() && c.isOrphaned() // The endpoint has closed it, or probably has.
 	if c.closing.Load() {
 		info.State = served.Closing
 	} else if c.phase >= phaseServed {
@@ -76,37 +76,40 @@ func (c *conn) Info() served.Info {
 	return info
 }
 
-// Traits implements [served.Conn].
+// Traits returns the values by which an operator can select or block the client.
 func (c *conn) Traits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := c.traitsLocked()
+	t := c.listedTraitsLocked()
 	// A load balancer's connection carries many clients' requests, so it has no client address, unless it was upgraded for one client.
 	switch p := c.pair.(type) {
 	case *requests:
-		if address, isForwarder := p.forwardedAddr(p.Upgrade()); isForwarder {
+		upgradeRequest := p.Upgrade()
+		if address, isForwarder := p.forwardedAddr(upgradeRequest); isForwarder {
 			t.Address = address
 		}
-	case *callsPair:
-		if c.listener.settings.Load().Forwards(&p.gate.peer) {
+	case *grpcPair:
+		if isForwarder := c.listener.settings.Load().Forwards(&p.gate.peer); isForwarder {
 			t.Address = netip.Addr{}
 		}
 	}
 	return t
 }
 
-// Destination implements [served.Conn].
+// Destination returns the upstream that the client would reach if it reconnected now, or "" for none.
+// routedByShare says that it has met the conditions of a route for a percentage of clients.
 func (c *conn) Destination() (upstream string, routedByShare bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s, t := c.listener.settingsOnReconnect(), c.traffic()
-	if _, dedicated := t.lease(); !dedicated || s == nil {
+	s, t := c.listener.settingsOnReconnect(), c.protocolState()
+	listenerRemoved := s == nil
+	if _, dedicated := t.latestLease(); !dedicated || listenerRemoved {
 		return "", false
 	}
 	return t.destination(s)
 }
 
-// Misplaced implements [served.Conn].
+// Misplaced reports whether the client might reach another endpoint of its upstream if it reconnected now.
 func (c *conn) Misplaced() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,8 +136,8 @@ func (c *conn) Revoked() bool {
 	return s.Certificates != nil && s.Certificates.Revoked(chains)
 }
 
-// reportArrival tells [Settings].Arrived which endpoint has accepted a new or adopted client. The report names no endpoint if lease is
-// zero, or if the endpoint's CONNACK has refused the client.
+// reportArrival tells [Settings].Arrived which endpoint has accepted a client, which is new or comes from the previous process. The
+// report names no endpoint if lease is zero, or if the endpoint's CONNACK has refused the client.
 func (c *conn) reportArrival(upstream string, lease balancer.Lease, session served.Session) {
 	arrived := c.listener.settings.Load().Arrived
 	if arrived == nil {
@@ -144,16 +147,16 @@ func (c *conn) reportArrival(upstream string, lease balancer.Lease, session serv
 		Key: c.client.reconnectKey(), HasID: c.client.connect.chosenID() != "", Persistent: c.client.isPersistent(),
 		At: c.acceptedAt(), Upstream: upstream,
 	}
-	if c.client.connackCode <= 0 { // 0 is success, and -1 means no CONNACK.
+	if !c.client.connackRefused() {
 		a.Endpoint, a.Name, a.Session = lease.Addr(), cmp.Or(lease.Node(), lease.Name()), session
 	}
 	arrived(a)
 }
 
-// oneEndpoint is the [traffic] of a connection that has at most one endpoint at a time.
+// oneEndpoint is the [protocolState] of a connection that has at most one endpoint at a time.
 type oneEndpoint struct{ conn *conn }
 
-func (t oneEndpoint) lease() (balancer.Lease, bool) {
+func (t oneEndpoint) latestLease() (balancer.Lease, bool) {
 	l := t.conn.endpoint.lease
 	return l, t.conn.phase >= phaseServed && l.Upstream() != ""
 }
@@ -165,18 +168,17 @@ func (t oneEndpoint) destination(s *Settings) (upstream string, routedByShare bo
 		return "", false
 	case s.Routes == nil:
 		return s.Route.Name, c.routedByShare
-	case c.client.protocol().forwardable && c.client.extra.request == nil && s.Routes.Table.ReadsRequests():
+	case c.client.protocol().mayHaveHTTPHeaders && c.client.extra.request == nil && s.Routes.Table.ReadsRequests():
 		// The routes now need the host or path of the client's request, which was not kept. Assume that the upstream is unchanged.
 		return c.endpoint.lease.Upstream(), false
 	}
 	if choice := s.Routes.ChoiceOf(&client); choice.Upstream != "" && choice.Route.Upstream != nil {
 		upstream = choice.Upstream
 	}
-	// A route with a share takes only a percentage of the clients. When such a route is removed, its clients must be rerouted, but the new
-	// routes cannot tell who they are. So routedByShare is never cleared.
+	// Remember the match for good. If the percentage route is removed, its clients must be rerouted, but the new routes cannot identify them.
 	c.routedByShare = c.routedByShare || s.Routes.Table.Splits(&client)
 	return upstream, c.routedByShare
 }
 
-func (oneEndpoint) responses() []served.Conn { return nil }
-func (oneEndpoint) closeIfIdle(string)       {}
+func (oneEndpoint) endlessResponses() []served.Conn { return nil }
+func (oneEndpoint) closeIfIdle(string)              {}

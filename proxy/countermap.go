@@ -12,23 +12,23 @@ type counterMap[K comparable] struct {
 	counts map[K]uint64
 }
 
-func (t *counterMap[K]) add(key K) { t.change(key, 1) }
+func (m *counterMap[K]) add(key K) { m.change(key, 1) }
 
 // change adds n, which may be negative.
-func (t *counterMap[K]) change(key K, n int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.counts == nil {
-		t.counts = make(map[K]uint64)
+func (m *counterMap[K]) change(key K, n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.counts == nil {
+		m.counts = make(map[K]uint64)
 	}
-	t.counts[key] += uint64(n)
+	m.counts[key] += uint64(n)
 }
 
-// snapshot never returns nil.
-func (t *counterMap[K]) snapshot() map[K]uint64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	counts := make(map[K]uint64, len(t.counts))
-	maps.Copy(counts, t.counts)
+// snapshot returns a copy, which is never nil.
+func (m *counterMap[K]) snapshot() map[K]uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	counts := make(map[K]uint64, len(m.counts))
+	maps.Copy(counts, m.counts)
 	return counts
 }

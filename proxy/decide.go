@@ -23,7 +23,7 @@ func (s *setup) decide(r *access.Request) error {
 	d, err := s.settings.Decide(&s.peer, r)
 	s.setClient(&d.Client)
 	s.listener.routed.add(d.Choice)
-	if err == nil && (d.Upstream() == nil || d.Upstream().Upstream == nil) {
+	if err == nil && !d.Upstream().servesMQTTOrTCP() {
 		err = access.ErrNoRoute // the route serves only HTTP or gRPC
 	}
 	if errors.Is(err, access.ErrUnknownPath) {
@@ -43,13 +43,13 @@ func (s *setup) decide(r *access.Request) error {
 	s.login.MaxTimeout = d.Upstream().MaxConnackWait
 	if routes := s.settings.Routes; routes != nil {
 		client := s.client.forRoutes()
-		s.routedByShare = routes.Table.Splits(&client)
+		s.routedByShare = routes.Table.Splits(&client) // A percentage decides the route, whether or not it includes this client.
 	}
 	return nil
 }
 
 func (s *setup) noRoute(r *access.Request) *refusal {
-	detail := s.settings.missingServerName(&s.client, &s.peer, r)
+	detail := s.settings.explainMissingSNI(&s.client, &s.peer, r)
 	if detail == nil && r.Target != "" {
 		detail = describePath(r.Target)
 	}
@@ -65,8 +65,11 @@ func describePath(target string) error {
 	return fmt.Errorf("its WebSocket path is %q", safetext.Shorten(target, maxPath))
 }
 
-// identify finds out who the client is before its request is complete, and applies allow and deny.
-func (s *setup) identify(fields *forwarded.Fields) error {
+// noForwardedFields is used before a request has been read.
+var noForwardedFields *forwarded.Fields
+
+// checkClientAddress determines the client's address before its request is complete, and applies allow and deny to it.
+func (s *setup) checkClientAddress(fields *forwarded.Fields) error {
 	client, err := s.settings.Identify(&s.peer, fields)
 	s.setClient(&client)
 	if err != nil {
@@ -75,29 +78,30 @@ func (s *setup) identify(fields *forwarded.Fields) error {
 	return nil
 }
 
-// setClient stores the client's address, common name and server name for the access log and the admin API. It does nothing unless a load
-// balancer has forwarded the client, or its address or server name differs from the stored value.
+// setClient stores the client's address, common name and server name for the access log and the admin API.
 func (s *setup) setClient(client *access.Client) {
-	if !client.Forwarded() && client.ServerName() == s.client.serverName() && client.Addr() == s.client.realAddr() {
+	unchanged := !client.Forwarded() && client.ServerName() == s.client.serverName() && client.Addr() == s.client.realAddr()
+	if unchanged {
 		return
 	}
 	if client.Forwarded() && !s.peer.Offloaded() {
-		s.client.tlsVersion = unknownTLS // only the load balancer's TLS version is known
+		s.client.tlsVersion = unknownTLS // No PROXY header describes the client's own TLS.
 	}
 	oldAddr := s.client.realAddr().Addr()
-	s.client.editExtra().reported = &reported{client: client.Named(), commonName: client.CommonName(), serverName: client.ServerName()}
-	s.publish()
+	forwardedAddr := client.Named() // From a header such as X-Forwarded-For, or zero.
+	s.client.editExtra().reported = &reportedClient{client: forwardedAddr, commonName: client.CommonName(), serverName: client.ServerName()}
+	s.copyToConn()
 	// If a reload has changed trust_forwarded, MaxConnectionsPerIP may have counted the client under another address.
-	if newAddr := s.client.realAddr().Addr(); s.countedIn&perIPLimit != 0 && newAddr != oldAddr {
+	if newAddr := s.client.realAddr().Addr(); s.slotsHeld&perIPLimit != 0 && newAddr != oldAddr {
 		s.listener.limiter.perIP.release(oldAddr)
 		s.listener.limiter.perIP.forceAcquire(newAddr)
 	}
 }
 
-// sender describes the peer of an HTTP or gRPC connection. It is kept after the [setup], because access is decided for each request.
-type sender struct {
+// peerInfo describes the peer of an HTTP or gRPC connection. It is kept after the [setup], because access is decided for each request.
+type peerInfo struct {
 	peer      access.Peer
-	handshake *extra // has the result of the TLS handshake; nil if the requests are only redirected to https
+	handshake *clientExtra // has the result of the TLS handshake; nil if the requests are only redirected to https
 	handshakeRules
 }
 
@@ -111,20 +115,22 @@ func (s *Settings) handshakeRules() handshakeRules {
 	return handshakeRules{s.Identity, s.Certificates != nil && s.Certificates.AsksForCertificate()}
 }
 
-// detachSender returns the sender of an HTTP or gRPC connection. The peer may be a load balancer that names its clients in headers such as
-// X-Forwarded-For. detachSender then stops logs and the admin API from showing the load balancer's certificate as the client's.
-func (s *setup) detachSender() sender {
-	if s.isForwarder() {
+// keepPeerInfo returns a peerInfo that stays valid after the setup. If the peer is a load balancer that forwards requests, it also stops
+// logs and the admin API from showing the load balancer's certificate as the client's.
+func (s *setup) keepPeerInfo() peerInfo {
+	if s.peerIsForwarder() {
 		client, _ := s.settings.Identify(&s.peer, new(forwarded.Fields)) // Each request gets its own decision, and its own error.
 		s.setClient(&client)
 	}
 	s.peer.Detach()
-	return sender{s.peer, s.client.extra, s.settings.handshakeRules()}
+	return peerInfo{s.peer, s.client.extra, s.settings.handshakeRules()}
 }
 
-// decideRequest gets the access decision for one HTTP request or gRPC call. If a load balancer names the client, the request counts towards
-// that client's MaxConnectionsPerIP until release is called. release is nil if there is nothing to release.
-func (l *Listener) decideRequest(s *Settings, from *sender, r *access.Request) (d access.Decision[Route], release func(), refused *refusal) {
+// decideRequest gets the access decision for one HTTP request or gRPC call. If a load balancer has sent the client's address, the
+// request counts towards that client's MaxConnectionsPerIP until release is called. release is nil if there is nothing to release.
+func (l *Listener) decideRequest(
+	s *Settings, from *peerInfo, r *access.Request,
+) (d access.Decision[Route], release func(), refused *refusal) {
 	d, err := s.Decide(&from.peer, r)
 	if from.handshake != nil {
 		refused = s.checkHandshake(from.handshake)
@@ -136,7 +142,9 @@ func (l *Listener) decideRequest(s *Settings, from *sender, r *access.Request) (
 		return d, nil, refused
 	}
 	client := d.Client.Addr().Addr()
-	if !d.Client.Named().IsValid() || s.MaxConnectionsPerIP == 0 || !s.Limits(client) {
+	hasForwardedAddr := d.Client.Named().IsValid()
+	limitApplies := hasForwardedAddr && s.MaxConnectionsPerIP != 0 && s.Limits(client) // Limits is false for exempt addresses.
+	if !limitApplies {
 		return d, nil, nil
 	}
 	if !l.limiter.perIP.tryAcquire(client, s.MaxConnectionsPerIP) {

@@ -41,7 +41,7 @@ func TestEveryRefusingConnackIsReportedAlikeEverywhere(t *testing.T) {
 					if len(all) != 1 || all[0].Upstream == "" || all[0].MQTTVersion == "" || !strings.Contains(all[0].Error, name) {
 						t.Errorf("the refused clients are %+v", all)
 					}
-					if s := r.counters(); s.Refused["upstream_declined"] != alerting || s.Closed["upstream_declined"] != 1-alerting {
+					if s := r.statsForMetrics(); s.Refused["upstream_declined"] != alerting || s.Closed["upstream_declined"] != 1-alerting {
 						t.Errorf("the metrics have %v refused and %v closed", s.Refused, s.Closed)
 					}
 				})

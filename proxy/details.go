@@ -12,8 +12,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// This file collects optional values for the access log during a [setup]. They cost memory, so a group of values is kept only if the log's
-// format prints it.
+// This file collects optional values for the access log while a connection is being set up. They cost memory, so a group of values is kept
+// only if the log's format prints it.
 
 // editDetails returns a private copy of the client's details for the caller to fill in, or nil if the access log does not need this group.
 func (s *setup) editDetails(group accesslog.Need) *accesslog.Details {
@@ -29,7 +29,7 @@ func (s *setup) editDetails(group accesslog.Need) *accesslog.Details {
 }
 
 func (s *setup) keepLocalAddr() {
-	if s.fromHTTP { // The connection's first setup has done this.
+	if s.upgradedFromHTTP { // The address was kept when the connection was set up for HTTP.
 		return
 	}
 	if d := s.editDetails(accesslog.NeedLocal); d != nil {
@@ -63,7 +63,7 @@ func (s *setup) keepHandshake(state *tls.ConnectionState, err error) {
 	}
 }
 
-func (s *setup) keepClientHello(hello []byte) {
+func (s *setup) keepHelloForLog(hello []byte) {
 	d := s.editDetails(accesslog.NeedClientHello)
 	if d == nil {
 		return
@@ -82,7 +82,7 @@ func (s *setup) keepClientHello(hello []byte) {
 func (s *setup) keepUpstreamTimes(r *reach.Response) {
 	if d := s.editDetails(accesslog.NeedUpstreamTimes); d != nil {
 		started := s.login.Started()
-		d.UpstreamAfter = max(started.Sub(s.conn.acceptedAt()), 1) // 0 would mean unknown.
+		d.UpstreamAfter = max(started.Sub(s.conn.acceptedAt()), 1) // From the accept to the login; 0 would mean unknown.
 		if len(r.Bytes) > 0 {
 			d.FirstByteTime = max(time.Since(started), 1)
 		}

@@ -14,14 +14,14 @@ import (
 // that these actions can target the single response instead of its whole connection.
 type endlessResponse struct {
 	served.Immovable
-	requests *requests
+	httpConn *requests
 	response *web.Endless
 }
 
 func (e *endlessResponse) Info() served.Info {
 	info := served.Info{
-		State: served.Open, Listener: e.requests.conn.listener.name, Since: e.response.Since,
-		Upstream: e.response.Upstream, Endpoint: e.response.Endpoint, Key: e.requests.conn.client.reconnectKey(),
+		State: served.Open, Listener: e.httpConn.conn.listener.name, Since: e.response.Since,
+		Upstream: e.response.Upstream, Endpoint: e.response.Endpoint, Key: e.httpConn.conn.client.reconnectKey(),
 	}
 	if e.response.Closing() {
 		info.State = served.Closing
@@ -32,22 +32,24 @@ func (e *endlessResponse) Info() served.Info {
 // Traits returns only the client's address from a load balancer's forwarding header, if any. Kicking that address then ends this response,
 // while the load balancer's connection stays open for its other clients.
 func (e *endlessResponse) Traits() group.Client {
-	address, _ := e.requests.forwardedAddr(e.response.Request)
+	address, _ := e.httpConn.forwardedAddr(e.response.Request)
 	return group.Client{Address: address}
 }
 
+// Destination returns the upstream that would get the request now.
 func (e *endlessResponse) Destination() (upstream string, routedByShare bool) {
-	return e.requests.upstreamFor(e.requests.conn.listener.settingsOnReconnect(), e.response.Request), false
+	return e.httpConn.upstreamFor(e.httpConn.conn.listener.settingsOnReconnect(), e.response.Request), false
 }
 
+// Misplaced returns false, even if another endpoint might get the request now.
 func (e *endlessResponse) Misplaced() bool { return false }
 
 // Revoked returns false, because a revoked certificate closes the whole connection, which also ends the response.
 func (e *endlessResponse) Revoked() bool { return false }
 
-// Close ends the response. In a shutdown, it allows at least the time that [SpareResponses] has set.
+// Close ends the response. In a shutdown, it allows at least the grace period that [SpareResponses] has set.
 func (e *endlessResponse) Close(why string, within time.Duration) {
-	if until := e.requests.conn.listener.responsesUntil.Load(); until != nil && why == reason.Shutdown {
+	if until := e.httpConn.conn.listener.responseGraceEnd.Load(); until != nil && why == reason.Shutdown {
 		within = max(within, time.Until(*until))
 	}
 	e.response.Close(why, within)

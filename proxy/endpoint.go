@@ -12,10 +12,10 @@ import (
 
 // endpointLink has the resources and statistics of a client's connection to its endpoint. It is zero if the client has no endpoint.
 type endpointLink struct {
-	lease          balancer.Lease
-	extra          *endpointExtra // nil if it would be empty
-	connectTime    micros
-	setupBytesSent uint32 // bytes to the first endpoint during setup
+	lease           balancer.Lease
+	extra           *endpointExtra // nil if it would be empty
+	connectTime     micros
+	setupToEndpoint uint32 // bytes to the first endpoint
 }
 
 // endpointExtra has the fields of an endpointLink that few connections need.
@@ -26,7 +26,7 @@ type endpointExtra struct {
 
 // linkTo returns the link to an endpoint. earlier lists the endpoints that failed before, or that the client has left in a live move.
 func linkTo(e *reach.Endpoint, earlier []accesslog.Attempt) endpointLink {
-	link := endpointLink{lease: e.Lease, connectTime: microsOf(e.ConnectTime), setupBytesSent: uint32(e.Sent)}
+	link := endpointLink{lease: e.Lease, connectTime: microsOf(e.ConnectTime), setupToEndpoint: uint32(e.Sent)}
 	if len(earlier) > 0 {
 		link.extra = &endpointExtra{e.Source, new(earlier)}
 	} else if e.Source.Source().IsValid() {

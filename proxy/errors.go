@@ -12,12 +12,11 @@ import (
 
 // refusal is the error for a connection, request or call that is not served.
 type refusal struct {
-	// reason becomes a metric label, so it must be a constant of package reason. It may be empty if mqedge is already closing the
-	// connection; [setup.refuse] then uses the reason for that close.
-	reason    string
-	status    int   // an HTTP-style status for the access log, as in nginx
-	err       error // details for operators; may be nil
-	overLimit bool  // The client is over a limit, and should be told so; see [setup.readBeforeRefusing].
+	// reason becomes a metric label, so it must be a constant of package reason. It is empty in a [closingRefusal].
+	reason     string
+	status     int   // an HTTP-style status for the access log, as in nginx
+	err        error // details for operators; may be nil
+	tellClient bool  // Read the first message of a client that is over a limit, in order to respond; see [setup.readBeforeRefusing].
 
 	commonName string // from the client's certificate, if the handshake has failed
 }
@@ -37,6 +36,9 @@ func isGone(err error) bool {
 
 // text describes the refusal in words, for a response to the client.
 func (r *refusal) text() string { return refused.Text(r.reason, r.err) }
+
+// closingRefusal returns the refusal for a connection that mqedge is already closing. [setup.refuse] fills in the reason.
+func closingRefusal() *refusal { return &refusal{status: 503} }
 
 // serveRefusal returns the refusal for an error in passing a connection to the relay, the HTTP server or a gRPC upstream.
 func serveRefusal(err error) *refusal {

@@ -15,13 +15,15 @@ type framing interface {
 	// newFollower returns a follower, which tracks the packet boundaries in the stream. To save an allocation it may return spare, which
 	// must point to a zero value.
 	newFollower(spare *mqtt.Follower) livemove.Packets
-	// packets strips any framing from b. b must be the start of a stream, and fromClient says whether the client or the endpoint sent it.
-	packets(b []byte, fromClient bool) []byte
+	// unframe strips any framing from b. b must be the start of a stream, and fromClient says whether the client or the endpoint sent it.
+	unframe(b []byte, fromClient bool) []byte
 	// frameFirst frames a CONNECT packet for the endpoint.
 	frameFirst(packet []byte) []byte
 	// frameLast frames the last packet for the client. packet may be nil. A WebSocket also gets a close frame with closeCode.
 	frameLast(packet []byte, closeCode uint16) []byte
 }
+
+const sentByClient, sentByEndpoint = true, false
 
 // plainFraming is MQTT directly over TCP or TLS.
 type plainFraming struct{}
@@ -39,7 +41,7 @@ func (plainFraming) nextByte(held []byte) (byte, bool) {
 
 func (plainFraming) newFollower(spare *mqtt.Follower) livemove.Packets { return spare }
 
-func (plainFraming) packets(b []byte, _ bool) []byte { return b }
+func (plainFraming) unframe(b []byte, _ bool) []byte { return b }
 
 func (plainFraming) frameFirst(packet []byte) []byte { return packet }
 
@@ -56,7 +58,7 @@ func (webSocketFraming) nextByte(held []byte) (byte, bool) { return ws.NextByte(
 
 func (webSocketFraming) newFollower(*mqtt.Follower) livemove.Packets { return new(ws.Follower) }
 
-func (webSocketFraming) packets(b []byte, fromClient bool) []byte {
+func (webSocketFraming) unframe(b []byte, fromClient bool) []byte {
 	payload, _, _ := ws.NewDecoder(fromClient).Decode(b)
 	return payload
 }

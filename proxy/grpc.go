@@ -19,7 +19,7 @@ type grpcHandler struct{ refusesSilently }
 
 func (grpcHandler) read(s *setup) error {
 	first, err := s.stream.peekPreface(s.settings.HandshakeTimeout)
-	// The client is only logged here, and not refused. The upstream sends it GOAWAY, and counts a protocol error.
+	// A client without the HTTP/2 preface is only logged here. The upstream sends it GOAWAY, and counts a protocol error.
 	if err == nil && !bytes.HasPrefix(first, []byte(sniff.Preface)) {
 		s.conn.logRequest(accesslog.Record{Status: http.StatusBadRequest, Reason: reason.BadRequest}, errors.New("the client does not speak HTTP/2, which gRPC needs"))
 	}
@@ -27,31 +27,33 @@ func (grpcHandler) read(s *setup) error {
 }
 
 func (grpcHandler) serve(s *setup) error {
-	if s.pending.Canceled() { // mqedge is closing the connection, and [setup.refuse] fills in the reason.
-		return &refusal{status: 503}
+	if s.closeRequested() {
+		return closingRefusal()
 	}
-	rules := s.settings.handshakeRules()
+	rulesAtHandshake := s.settings.handshakeRules() // renewSettings may change these client certificate settings.
 	s.renewSettings()
 	l := s.listener
-	// carrier is the upstream that gets the connection. If the route can differ from call to call, for example because it matches on the
-	// path, only the gate can decide. Otherwise one decision here can refuse the whole connection.
-	carrier, perCall := s.settings.grpcUpstreamFor(&s.peer, s.isForwarder())
-	if !perCall || carrier == nil {
+	// If the route can differ from call to call, for example because it matches on the path, only the gate can decide. Otherwise one decision
+	// here can refuse the whole connection.
+	upstream, perCall := s.settings.grpcUpstreamFor(&s.peer, s.peerIsForwarder())
+	if !perCall || upstream == nil {
 		request := &access.Request{Protocol: string(GRPC)}
 		d, err := s.settings.Decide(&s.peer, request)
 		l.routed.add(d.Choice)
 		if err != nil && !errors.Is(err, access.ErrNoRoute) {
 			return accessRefusal(err)
 		}
-		if err != nil || carrier == nil {
+		if err != nil || upstream == nil {
 			return s.noRoute(request)
 		}
 	}
 	s.stream.tcp.SetOptions(s.settings.CallerTCP)
-	gate, client := &callGate{conn: s.conn, sender: s.detachSender(), carrier: carrier, routeCounted: !perCall}, s.stream.conn
-	gate.handshakeRules = rules // The gate needs the rules of the handshake, which a reload may have changed since.
+	gate := &callGate{conn: s.conn, peerInfo: s.keepPeerInfo(), upstream: upstream, routedPerCall: perCall}
+	gate.handshakeRules = rulesAtHandshake
+	client := s.stream.conn
+	addToUpstream := func(done func(relay.Result)) (relay.Pair, error) { return upstream.Add(client, gate, &l.bytes, done) }
 	return s.serve(func() (relay.Pair, error) {
 		client.SetDeadline(time.Time{})
-		return gate.serve(func(done func(relay.Result)) (relay.Pair, error) { return carrier.Add(client, gate, &l.bytes, done) })
+		return gate.addConn(addToUpstream)
 	})
 }

@@ -18,8 +18,8 @@ import (
 // handshake performs the TLS handshake, if the listener has TLS. Afterwards s.stream.conn is the TLS connection.
 func (s *setup) handshake() error {
 	settings, stream, p := s.settings, s.stream.tcp, s.client.protocol()
-	// With fromHTTP, the handshake was done before the connection's HTTP requests.
-	if settings.TLS == nil || s.fromHTTP || p.name == Auto && beginsWithoutTLS(s) {
+	// An HTTP connection that upgrades to MQTT over WebSocket is set up a second time, and has had its handshake.
+	if settings.TLS == nil || s.upgradedFromHTTP || p.name == Auto && beginsWithoutTLS(s) {
 		return nil
 	}
 	start := time.Now()
@@ -36,9 +36,9 @@ func (s *setup) handshake() error {
 	if settings.StdRecords {
 		stream.UseStdRecords()
 	}
-	s.stream.clientWait.begin()
+	s.stream.slowClientTimer.begin()
 	secure, state, err := s.listener.relay.Handshake(stream, settings.TLS, beforeFullHandshake)
-	s.stream.clientWait.end()
+	s.stream.slowClientTimer.end()
 	if gate.refused != nil {
 		return gate.refused
 	}
@@ -57,7 +57,7 @@ func (s *setup) handshake() error {
 			why = reason.ClientGone
 		}
 		// Keep what the failed handshake has revealed, for the logs.
-		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, nil, &s.listener.tlsExtras)
+		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, nil, &s.listener.sharedTLS)
 		if failed, ok := errors.AsType[*relay.HandshakeError](err); ok && settings.Certificates != nil {
 			err = settings.Certificates.WithSuiteList(err, failed.Hello, state.Version)
 		}
@@ -74,23 +74,25 @@ func (s *setup) handshake() error {
 	info := tlsInfo{version: state.Version, cipher: state.CipherSuite, serverName: state.ServerName, alpn: state.NegotiatedProtocol}
 	_, info.stdRecords = secure.(*relay.StdTLS)
 	var identityErr error
+	// With ClientsVerified, verification may leave VerifiedChains empty.
 	if len(state.VerifiedChains) > 0 || settings.ClientsVerified && len(state.PeerCertificates) > 0 {
 		info.verified = true
 		info.clientCN, identityErr = settings.Identity.Of(state.PeerCertificates[0])
 	}
 	var chains *certs.Chains // They are kept to check the certificate against later CRLs and client CAs.
+	var chainsErr error
 	if store := settings.Certificates; store != nil {
-		chains, err = store.Chains(state)
+		chains, chainsErr = store.Chains(state)
 	}
-	s.client.setTLS(info, chains, &s.listener.tlsExtras)
-	s.publish()
+	s.client.setTLS(info, chains, &s.listener.sharedTLS)
+	s.copyToConn()
 	s.stream.conn = secure
 	s.peer.UseTLS(proxyheader.TLS{
 		ALPN: info.alpn, ServerName: info.serverName, Version: info.versionName(), Cipher: cipherName(info.cipher),
 		CommonName: info.clientCN, Verified: info.verified,
 	}, identityErr)
-	if err != nil {
-		return &refusal{reason: reason.TLSFailed, status: 400, err: err}
+	if chainsErr != nil { // Checked last, so that the refusal is logged with the TLS details.
+		return &refusal{reason: reason.TLSFailed, status: 400, err: chainsErr}
 	}
 	return nil
 }
@@ -141,9 +143,10 @@ type handshakeGate struct {
 func (g *handshakeGate) wait() error {
 	s, began, err := g.setup, time.Now(), errTooMany
 	if !s.refusing { // A client that will be refused anyway must not count towards the rate. For that client, err stays errTooMany.
-		s.stream.clientWait.end()
-		err = s.listener.handshakePacer.wait(s.stream.tcp, s.client.realAddr().Addr(), false)
-		s.stream.clientWait.begin()
+		s.stream.slowClientTimer.end()
+		const mayHalfClose = false
+		err = s.listener.handshakePacer.wait(s.stream.tcp, s.client.realAddr().Addr(), mayHalfClose)
+		s.stream.slowClientTimer.begin()
 	}
 	g.waited = time.Since(began)
 	if err != nil {

@@ -13,19 +13,19 @@ import (
 // recordEnd adds the end of an accepted MQTT client's connection to the device history, [Settings].Devices, and counts its DISCONNECT. It
 // returns the entry. For any other connection, it does nothing and returns the zero value.
 func (c *conn) recordEnd(res relay.Result, why string) device.End {
-	if !c.client.protocol().mqtt() || c.client.connackCode != 0 {
+	if !c.client.protocol().mqtt() || !c.client.connackAccepted() {
 		return device.End{}
 	}
 	end := c.describeEnd(why)
 	end.Silence, end.By = res.ClientSilence, device.ClosedFirst(res.Reason)
 	end.Receiving, end.MQTT3 = device.WasReceiving(res), c.brokerSpokeMQTT3()
-	if packets := c.followedPackets(); packets != nil {
+	if packets := c.packetFollower(); packets != nil {
 		end.Disconnect = packets.Disconnect()
 	}
 	if end.Disconnect.Sender != mqtt.Nobody {
 		c.listener.disconnects.add(end.Disconnect)
 	}
-	if frames := c.followedFrames(); end.By == mqtt.Client && frames != nil && frames.ClosedByServer() {
+	if frames := c.frameFollower(); end.By == mqtt.Client && frames != nil && frames.ClosedByServer() {
 		end.By = mqtt.Broker // An MQTT 3 broker sends no DISCONNECT, so only its WebSocket close frame shows that it closed first.
 	}
 	if end.By != mqtt.Nobody { // After a DISCONNECT either side may close first, so the sender of the DISCONNECT takes precedence.

@@ -27,7 +27,7 @@ type httpHandler struct {
 // needs no goroutine meanwhile, and counts towards MaxHalfOpen.
 func (h *httpHandler) read(s *setup) (err error) {
 	switch {
-	case h.http2 || s.client.extra.tls.alpn == "h2":
+	case h.http2 || s.client.alpn() == "h2":
 		h.http2 = true
 		_, err = s.stream.peekPreface(s.settings.HandshakeTimeout)
 	case !h.http1: // If http1 is set, autoHandler has read the head already.
@@ -37,37 +37,38 @@ func (h *httpHandler) read(s *setup) (err error) {
 }
 
 func (h *httpHandler) serve(s *setup) error {
-	r := &requests{conn: s.conn, sender: s.detachSender(), redirect: h.redirect}
+	r := &requests{conn: s.conn, peerInfo: s.keepPeerInfo(), redirect: h.redirect}
 	if h.redirect {
 		r.handshake = nil // There was no TLS handshake to check against the settings.
 	}
 	s.stream.conn.SetDeadline(time.Time{})
-	netConn, err := relay.Independent(s.stream.conn)
+	netConn, err := relay.Independent(s.stream.conn) // Moves the socket from the event loop to package net.
 	if err != nil {
 		return serveRefusal(err)
 	}
-	// Restore the listener's TCP options. In Independent, package net has turned on keepalive probes that wake a device's radio every 15 s.
+	// Package net has turned on keepalive probes that wake a device's radio every 15 s, so restore the listener's TCP options.
 	s.stream.tcp.SetOptions(s.settings.TCP)
 	r.netConn = netConn
-	if h.http2 {
-		r.clientWait = new(s.stream.clientWait)
-		r.clientWait.begin()
+	if h.http2 { // Keep waiting for a request, with a copy that outlives the setup.
+		r.slowClientTimer = new(s.stream.slowClientTimer)
+		r.slowClientTimer.begin()
 	}
 	// The connection counts towards MaxHalfOpen until its first request. That can be after the setup has ended, because an HTTP/2 client may
-	// wait for the server's SETTINGS frame. So r takes over the slot in that limit, and r.Begun releases it.
-	r.halfOpen = s.countedIn&halfOpenLimit != 0
-	s.countedIn &^= halfOpenLimit
+	// wait for the server's SETTINGS frame. So r takes over the slot in that limit, and releases it then.
+	r.halfOpen = s.slotsHeld&halfOpenLimit != 0
+	s.slotsHeld &^= halfOpenLimit
 	err = s.serve(func() (relay.Pair, error) {
 		r.Conn = s.listener.web.Serve(web.Client{Conn: netConn, HTTP2: h.http2, Counters: &s.listener.bytes, Owner: r})
 		return r, nil
 	})
 	if err != nil {
-		r.Begun()
+		r.endHalfOpen()
 	}
 	return err
 }
 
-func (h *httpHandler) answer(s *setup, r *refusal) []byte {
+// refusalResponse implements [handler].
+func (h *httpHandler) refusalResponse(s *setup, r *refusal) []byte {
 	if !h.http1 || r.reason == reason.ClientGone {
 		return nil
 	}
@@ -75,8 +76,7 @@ func (h *httpHandler) answer(s *setup, r *refusal) []byte {
 	return ws.AppendRefusal(nil, r.status, http.StatusText(r.status))
 }
 
-// uploads reports whether the client has begun a request with a body.
-func (h *httpHandler) uploads() bool {
+func (h *httpHandler) hasRequestBody() bool {
 	if !h.http1 {
 		return false
 	}

@@ -14,24 +14,25 @@ const (
 	halfOpenLimit                      // MaxHalfOpen applies until the connection is served or refused.
 )
 
-// slots describes what a connection holds or needs: one slot in each of some limits. A limit of n connections has n slots.
-//
-// The zero value names no limit. It describes the need of a connection that lacks only memory or a file descriptor. Closing any other
-// connection meets that need.
-type slots struct {
+// slotSet is the slots that a connection holds, or the one slot that it needs. A limit of n connections has n slots. If none is free, the
+// [reclaimer] may close a slow client that holds the needed one.
+type slotSet struct {
 	limits  limitSet
 	address netip.Addr // Each address has its own slots in perIPLimit. Without that limit, the address is zero.
 }
 
-func slotsOf(c *client, limits limitSet) slots {
+// noParticularSlot is the need for memory or a file descriptor. Every slotSet contains it, because closing any connection frees those.
+var noParticularSlot slotSet
+
+func slotsOf(c *client, limits limitSet) slotSet {
 	if limits&perIPLimit == 0 {
-		return slots{limits: limits}
+		return slotSet{limits: limits}
 	}
-	return slots{limits, c.realAddr().Addr()}
+	return slotSet{limits, c.realAddr().Addr()}
 }
 
-// include reports whether the slots that a connection holds, s, contain the needed one. needed names at most one limit.
-func (s slots) include(needed slots) bool {
+// contains reports whether s has the needed slot. needed names at most one limit.
+func (s slotSet) contains(needed slotSet) bool {
 	sameAddress := needed.limits != perIPLimit || s.address == needed.address
 	return s.limits&needed.limits == needed.limits && sameAddress
 }
@@ -45,7 +46,7 @@ type limiter struct {
 }
 
 // tryAcquire acquires the needed slot, which names exactly one limit. It returns false if none is free.
-func (l *limiter) tryAcquire(needed slots, s *Settings) bool {
+func (l *limiter) tryAcquire(needed slotSet, s *Settings) bool {
 	switch needed.limits {
 	case listenerLimit:
 		return l.total.tryAcquire()
@@ -57,7 +58,7 @@ func (l *limiter) tryAcquire(needed slots, s *Settings) bool {
 }
 
 // forceAcquire is like tryAcquire, but exceeds the limit if no slot is free.
-func (l *limiter) forceAcquire(needed slots) {
+func (l *limiter) forceAcquire(needed slotSet) {
 	switch needed.limits {
 	case listenerLimit:
 		l.total.forceAcquire()
@@ -68,7 +69,7 @@ func (l *limiter) forceAcquire(needed slots) {
 	}
 }
 
-func (l *limiter) release(held slots) {
+func (l *limiter) release(held slotSet) {
 	if held.limits&halfOpenLimit != 0 {
 		l.halfOpen.Add(-1)
 	}

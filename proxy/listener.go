@@ -40,11 +40,11 @@ type Listener struct {
 	onlyGRPC       atomic.Bool  // the process is shutting down, and refuses all other protocols
 	connectPacer   *pacer       // for ConnectRate
 	handshakePacer *pacer       // for FullHandshakes
-	refusing       atomic.Int32 // connections over a limit that are being refused; see maxRefusing
+	numRefusing    atomic.Int32 // connections over a limit that are being refused; see maxRefusing
 	setups         sync.Pool    // of *setup
-	records        sync.Pool    // of *pooledRecord
-	tlsExtras      tlsExtras
-	web            *web.Server // for HTTP
+	logRecords     sync.Pool    // of *pooledRecord
+	sharedTLS      tlsExtras    // TLS details that many clients have in common
+	web            *web.Server  // for HTTP
 
 	accepted       atomic.Uint64
 	served         atomic.Uint64
@@ -56,7 +56,7 @@ type Listener struct {
 	declined       counterMap[string] // logins that endpoints have refused, by the name of the CONNACK code
 	disconnects    counterMap[mqtt.Disconnect]
 	failedRequests counterMap[string] // HTTP requests and gRPC calls, by reason
-	closedEarly    atomic.Uint64
+	closedEarly    atomic.Uint64      // see [Stats].ClosedEarly
 	bytes          relay.Counters
 	routed         routeCounts
 	handshakes     [numHandshakeResults]atomic.Uint64
@@ -64,13 +64,13 @@ type Listener struct {
 	lastRefusal    atomic.Pointer[string]
 	refusedHistory refused.History
 	logins         logins.Log
-	outdated       outdatedClients
+	outdatedTLS    outdatedClients          // Clients whose handshake the current settings would refuse.
 	issuers        counterMap[certs.Issuer] // Served connections, by the issuer of the client certificate.
-	servedByUsage  counterMap[usage]        // Served connections, counted so that a scrape need not visit each of them.
+	servedByKind   counterMap[connKind]     // Served connections, by protocol, versions, cipher and upstream.
 
 	moveStageTimeout time.Duration // 0 means the default of package livemove. Only tests set it.
 
-	responsesUntil atomic.Pointer[time.Time] // See [SpareResponses].
+	responseGraceEnd atomic.Pointer[time.Time] // For HTTP responses in a shutdown; see [SpareResponses].
 }
 
 // NewListener returns a listener with the settings s. The relay must be running while the listener serves clients.
@@ -81,7 +81,7 @@ func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *S
 	l.web = web.NewServer(l.log, r.Budget(), r.Guard())
 	l.storeSettings(s)
 	l.lastID.Store(uint64(l.created.UnixMicro())) // so that new ids do not collide with ids from the previous process
-	l.records.New = func() any { return new(pooledRecord) }
+	l.logRecords.New = func() any { return new(pooledRecord) }
 	l.connectPacer, l.handshakePacer = newPacer(&l.serving, s.ConnectRate), newPacer(&l.serving, s.FullHandshakes)
 	return l
 }
@@ -143,7 +143,7 @@ func (l *Listener) countDeclinedCode(level, code byte) {
 }
 
 func (l *Listener) countConnack(c *client) {
-	if c.connackCode >= 0 {
+	if c.connackCode > noConnack {
 		l.connacks[c.connackCode].Add(1)
 	}
 }

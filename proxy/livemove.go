@@ -15,7 +15,7 @@ import (
 // A live move gives a connected MQTT client another endpoint; see package livemove. An obstacle is the reason why a client cannot
 // be moved, such as [served.NotMQTT]. The empty string means that there is no obstacle.
 
-// Obstacle implements [served.Conn].
+// Obstacle implements [served.Conn]. It does not check that live moves are enabled.
 func (c *conn) Obstacle() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -37,38 +37,38 @@ func (c *conn) obstacle() string {
 		return moveState.Obstacle().String()
 	case c.moveObstacle != takeover.None:
 		return c.moveObstacle.String()
-	case c.liveRoute() != nil:
+	case c.liveMoveRoute() != nil: // CONNECT was not kept, because live moves were off then.
 		return served.NotKept
 	}
 	return ""
 }
 
-// terminateChanged reports whether the listener has turned websocket.terminate on or off since this WebSocket client connected. A live move
-// repeats the client's first login, and the endpoints may by now be ports that speak the other protocol. c.mu is held.
+// terminateChanged reports whether websocket.terminate has changed since this WebSocket client connected. That setting decides whether
+// endpoints get plain MQTT or WebSocket. A live move repeats the first login, which may then no longer suit their ports. c.mu is held.
 func (c *conn) terminateChanged() bool {
 	p := c.client.protocol()
-	return p.name == MQTTOverWebSocket && p.terminated != c.listener.settings.Load().TerminateWebSocket
+	return p.name == MQTTOverWebSocket && p.unwrapsWebSocket != c.listener.settings.Load().TerminateWebSocket
 }
 
 // Move implements [served.Conn].
-func (c *conn) Move(why string, done func(served.MoveResult)) {
-	m, obstacle := c.beginMove(why, done)
+func (c *conn) Move(why string, onResult func(served.MoveResult)) {
+	m, obstacle := c.beginMove(why, onResult)
 	switch {
 	case m != nil:
 		go m.Run()
 	case obstacle == served.InternalError:
 		c.closeNow(reason.InternalError)
-		done(served.MoveResult{Outcome: served.Ended, Reason: obstacle})
+		onResult(served.MoveResult{Outcome: served.Ended, Reason: obstacle})
 	default:
-		done(served.MoveResult{Reason: obstacle})
+		onResult(served.MoveResult{Reason: obstacle})
 	}
 }
 
 // beginMove returns a move for the caller to run, or else nil and the obstacle.
-func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Move, string) {
+func (c *conn) beginMove(why string, onResult func(served.MoveResult)) (*livemove.Move, string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	route, l := c.liveRoute(), c.listener
+	route, l := c.liveMoveRoute(), c.listener
 	if obstacle := c.obstacle(); obstacle != "" || route == nil {
 		return nil, cmp.Or(obstacle, served.NotEnabled)
 	}
@@ -82,9 +82,9 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 			c.recordMove(why)
 			return c.replaceEndpoint(next, sent, received)
 		},
-		Result: done,
+		Result: onResult,
 		Finished: func(pair relay.Pair, silence time.Duration) {
-			if pair != nil {
+			if stillConnected := pair != nil; stillConnected {
 				c.mu.Lock()
 				c.pair, c.phase = pair, phaseServed
 				c.continueKeepAlive(silence)
@@ -127,13 +127,14 @@ func (c *conn) replaceEndpoint(next reach.Endpoint, sent, received uint64) reach
 	defer c.mu.Unlock()
 	old := c.endpoint
 	a := old.attempt()
-	a.BytesSent, a.BytesReceived = uint64(old.setupBytesSent)+sent, uint64(c.setupBytesOut)+received
+	setupFromEndpoint := c.setupToClient // CONNACK and any AUTH, counted as the client got them.
+	a.BytesSent, a.BytesReceived = uint64(old.setupToEndpoint)+sent, uint64(setupFromEndpoint)+received
 	for _, earlier := range old.earlier() {
 		a.BytesSent -= earlier.BytesSent
 		a.BytesReceived -= earlier.BytesReceived
 	}
 	c.endpoint = linkTo(&next, append(old.earlier(), a))
-	c.endpoint.setupBytesSent = old.setupBytesSent // The pair counts all later bytes, including the login at next.
+	c.endpoint.setupToEndpoint = old.setupToEndpoint // The pair counts all later bytes, including the login at next.
 	return reach.Endpoint{Lease: old.lease, Source: old.source()}
 }
 
@@ -142,8 +143,8 @@ func (c *conn) currentRoute() *Route {
 	return c.listener.settings.Load().routeTo(c.endpoint.lease.Upstream())
 }
 
-// liveRoute is currentRoute, but nil if the upstream does not move clients live.
-func (c *conn) liveRoute() *Route {
+// liveMoveRoute is currentRoute, but nil if the upstream does not move clients live.
+func (c *conn) liveMoveRoute() *Route {
 	if r := c.currentRoute(); r != nil && r.MoveLive && r.Upstream != nil {
 		return r
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // pooledRecord is an access log record with space for one attempt to reach an endpoint, which is the usual number. A connection takes one
-// from Listener.records when it ends.
+// from Listener.logRecords when it ends.
 type pooledRecord struct {
 	accesslog.Record
 	attempt [1]accesslog.Attempt
@@ -23,7 +23,7 @@ func (c *conn) describe(r *pooledRecord) {
 	r.SessionTime = r.Time.Sub(c.acceptedAt())
 	r.Listener, r.ID, r.Details = c.listener.name, c.id, c.client.extra.details
 	r.RemoteAddr = c.client.peer()
-	r.ProxyProtocolAddr, r.ProxyProtocolPort = c.client.extra.proxied.Addr(), c.client.extra.proxied.Port()
+	r.ProxyProtocolAddr, r.ProxyProtocolPort = c.client.extra.proxyHeaderAddr.Addr(), c.client.extra.proxyHeaderAddr.Port()
 	if reported := c.client.extra.reported; reported != nil {
 		r.ForwardedAddr = reported.client.Addr()
 	}
@@ -69,7 +69,7 @@ func (c *conn) recordFailedRequest(r *accesslog.Record, err error) string {
 		return ""
 	}
 	client := cmp.Or(r.ForwardedAddr, c.client.realAddr().Addr())
-	x := refused.ExplainRequest(r, err, c.listener.settings.Load().facts(client))
+	x := refused.ExplainRequest(r, err, c.listener.settings.Load().refusalFacts(client))
 	e := c.client.refusedEntry(c.listener.name, r.Reason, x, r.Attempts...)
 	e.Address = client.WithZone("")
 	c.listener.failedRequests.add(r.Reason)

@@ -20,13 +20,13 @@ const maxRefusalSize = 16
 // Logins returns the log of recent logins.
 func (l *Listener) Logins() *logins.Log { return &l.logins }
 
-func (c *client) forLogins() logins.Client {
+func (c *client) loginIdentity() logins.Client {
 	return logins.Client{Name: uint64(c.idHash()), Address: uint64(balancer.KeyOfAddr(c.realAddr().Addr())), Port: c.realAddr().Port()}
 }
 
 // loginAttempt describes the login, with its upstream and endpoint if they have been chosen. f is nil for a success.
 func (s *setup) loginAttempt(f *logins.Failure) logins.Attempt {
-	a := logins.Attempt{Client: s.client.forLogins(), Failure: f}
+	a := logins.Attempt{Client: s.client.loginIdentity(), Failure: f}
 	a.Client.Peer = uint64(balancer.KeyOfAddr(s.stream.tcp.Peer().Addr()))
 	if to := s.decision.Upstream(); to != nil {
 		a.Place = logins.Place{Upstream: to.Name, Endpoint: s.endpoint.lease.Addr()}
@@ -40,7 +40,7 @@ func (s *setup) loginAttempt(f *logins.Failure) logins.Attempt {
 // recordRelayedLogin records a connection that is about to be relayed. The endpoint may have refused the client.
 func (s *setup) recordRelayedLogin() {
 	var f *logins.Failure
-	if s.client.connackCode > 0 {
+	if s.client.connackRefused() {
 		x := refused.ExplainConnack(s.endpoint.lease.Addr(), s.client.connect.level, byte(s.client.connackCode))
 		f = &logins.Failure{Reason: reason.UpstreamDeclined, What: x.What, Remedy: x.Remedy}
 	}
@@ -50,15 +50,16 @@ func (s *setup) recordRelayedLogin() {
 // recordRefusedLogin records a refusal as a failed login. It skips refusals that an operator has asked for, and probable health checks. A
 // client that shows no sign of being a device is marked as a possible port scanner.
 func (s *setup) recordRefusedLogin(r *refusal, explanation refused.Explanation, facts refused.Facts) {
-	looksLikeDevice := facts.Progress >= refused.SentConnect || r.commonName != "" || reason.ForOperators(r.reason) || refused.RejectsServer(r.err)
+	mayBeServerFault := reason.ForOperators(r.reason) // Such a refusal matters, whoever the client is.
+	looksLikeDevice := facts.Progress >= refused.SentConnect || r.commonName != "" || mayBeServerFault || refused.RejectsServer(r.err)
 	switch r.reason {
 	case reason.Blocked:
-		s.listener.logins.Block(s.client.forLogins())
+		s.listener.logins.Block(s.client.loginIdentity())
 		return
 	case reason.Kicked, reason.Revoked, reason.Shutdown:
 		return
 	case reason.Denied:
-		if facts.InDeny {
+		if facts.InDeny { // On the deny list, not just missing from allow.
 			return
 		}
 	case reason.ClientGone:
@@ -85,15 +86,15 @@ func (s *setup) recordRefusedLogin(r *refusal, explanation refused.Explanation, 
 }
 
 func (c *conn) recordLoginEnd(res relay.Result) {
-	if c.client.connackCode > 0 {
+	if c.client.connackRefused() {
 		c.listener.logins.Cancel(c.id) // recordRelayedLogin has already recorded the failure.
 		return
 	}
-	c.listener.logins.End(c.id, c.client.forLogins(), c.loginFailure(res), time.Now())
+	c.listener.logins.End(c.id, c.client.loginIdentity(), c.loginFailure(res), time.Now())
 }
 
-// loginFailure describes a connection that its endpoint has ended as a failed login, and otherwise returns nil. [logins.Log.End] ignores
-// the failure unless the connection was short-lived. Without MQTT the close may be normal, so the failure then has a Doubt.
+// loginFailure describes an unrequested close by the endpoint, and otherwise returns nil. [logins.Log.End] ignores the failure unless
+// the connection was short-lived. Without MQTT the close may be normal, so Doubt then marks the failure as uncertain.
 func (c *conn) loginFailure(res relay.Result) *logins.Failure {
 	if !endedByEndpoint(res.Reason) {
 		return nil
@@ -104,13 +105,13 @@ func (c *conn) loginFailure(res relay.Result) *logins.Failure {
 	}
 	switch {
 	case c.client.protocol().mqtt():
-		packets := c.followedPackets()
-		if packets == nil || packets.ClientLeft() {
+		follower := c.packetFollower()
+		if follower == nil || follower.ClientLeft() { // ClientLeft means that it has sent DISCONNECT.
 			return nil
 		}
 		f.Remedy = "see EMQX's log for a forbidden topic, and mqedge reconnects for clients with the same id"
-		if packets.ServerLeft() {
-			x := refused.ExplainDisconnect("the endpoint", packets.Disconnect().Code)
+		if follower.ServerLeft() { // The endpoint has sent DISCONNECT.
+			x := refused.ExplainDisconnect("the endpoint", follower.Disconnect().Code)
 			f.What, f.Remedy = x.What, x.Remedy
 		}
 	case res.FromUpstream > maxRefusalSize:

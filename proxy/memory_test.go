@@ -12,7 +12,7 @@ func TestAConnectionStaysSmall(t *testing.T) {
 	if n := unsafe.Sizeof(conn{}); n > 192 {
 		t.Errorf("a connection takes %d bytes", n)
 	}
-	if n := unsafe.Sizeof(extra{}); n > 128 {
+	if n := unsafe.Sizeof(clientExtra{}); n > 128 {
 		t.Errorf("a connection with a certificate or a PROXY header takes %d bytes more", n)
 	}
 	if n := unsafe.Sizeof(endpointExtra{}); n > 16 {
@@ -42,8 +42,8 @@ func TestConnectionsShareWhatTheyKnowOfTLSUntilOneKnowsMore(t *testing.T) {
 	if a.extra != b.extra {
 		t.Error("each has its own")
 	}
-	a.editExtra().proxied = peer
-	if b.extra.proxied.IsValid() || a.tls().serverName != "edge.test" {
+	a.editExtra().proxyHeaderAddr = peer
+	if b.extra.proxyHeaderAddr.IsValid() || a.tls().serverName != "edge.test" {
 		t.Errorf("got %+v and %+v", a.extra, b.extra)
 	}
 	b.setTLS(tlsInfo{version: tls.VersionTLS13, serverName: "edge.test", clientCN: "device"}, nil, &shared)

@@ -101,18 +101,19 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		gauge := func(d *prometheus.Desc, v int, labels ...string) {
 			out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(v), append([]string{l.name}, labels...)...)
 		}
-		s := l.counters()
+		s := l.statsForMetrics()
 		gauge(m.active, s.Active)
 		gauge(m.halfOpen, s.HalfOpen)
-		gauge(m.waiting, s.WaitingPlace, "max_connections")
-		gauge(m.waiting, s.Waiting-s.WaitingFull-s.WaitingPlace, "connect_rate")
-		gauge(m.waiting, s.WaitingFull, "full_handshakes")
+		waitingForSlot, waitingForFullHandshake := s.WaitingPlace, s.WaitingFull
+		gauge(m.waiting, waitingForSlot, "max_connections")
+		gauge(m.waiting, s.Waiting-waitingForFullHandshake-waitingForSlot, "connect_rate")
+		gauge(m.waiting, waitingForFullHandshake, "full_handshakes")
 		counter(m.accepted, s.Accepted)
 		counter(m.acceptErrors, s.AcceptErrors)
 		counter(m.bytes, s.BytesIn, "in")
 		counter(m.bytes, s.BytesOut, "out")
 		for key, n := range l.routed.byKind(l.settings.Load().Routes) {
-			counter(m.routed, n, key.kind, key.upstream)
+			counter(m.routed, n, key.kind, key.upstream) // kind is what the route matches on, such as "client_id".
 		}
 		byLabel(counter, m.refused, s.Refused)
 		byLabel(counter, m.closed, s.Closed)
@@ -158,10 +159,11 @@ func (m *Metrics) Forget(listener string) {
 // observeConnack records the time from accept to CONNACK, and how much of it was spent on the client, on EMQX and in mqedge.
 func (l *Listener) observeConnack(total time.Duration, waits relay.Waits) {
 	m, name := l.metrics, l.name
+	forClient, forEMQX := waits.Peer, waits.Dialled
 	m.connackSeconds.WithLabelValues(name).Observe(total.Seconds())
-	m.connackPartSeconds.WithLabelValues(name, "client").Observe(waits.Peer.Seconds())
-	m.connackPartSeconds.WithLabelValues(name, "emqx").Observe(waits.Dialled.Seconds())
-	m.connackPartSeconds.WithLabelValues(name, "edge").Observe(max(total-waits.Peer-waits.Dialled, 0).Seconds())
+	m.connackPartSeconds.WithLabelValues(name, "client").Observe(forClient.Seconds())
+	m.connackPartSeconds.WithLabelValues(name, "emqx").Observe(forEMQX.Seconds())
+	m.connackPartSeconds.WithLabelValues(name, "edge").Observe(max(total-forClient-forEMQX, 0).Seconds())
 }
 
 func (l *Listener) countHandshake(result int, took time.Duration) {

@@ -19,8 +19,8 @@ import (
 // its handshake. Such clients are reported to the operator but not disconnected, because one wrong file could take a whole fleet offline.
 // But their next HTTP request or gRPC call is refused, which usually also closes that connection.
 
-// checkHandshake returns a refusal if the current TLS settings would not admit the handshake that x describes, and otherwise nil.
-func (s *Settings) checkHandshake(x *extra) *refusal {
+// checkHandshake returns a refusal if the current TLS settings would not admit the client's handshake, as stored in x.
+func (s *Settings) checkHandshake(x *clientExtra) *refusal {
 	if s.Certificates == nil {
 		return nil
 	}
@@ -30,10 +30,9 @@ func (s *Settings) checkHandshake(x *extra) *refusal {
 	return nil
 }
 
-// reasonToReconnect returns why the connection should be closed after this HTTP request or gRPC call, or "" to keep it open. Closing forces
-// a new handshake, which is the only way to get a missing certificate or to read another identity field from it. refused is nil if the
-// request is served.
-func (from *sender) reasonToReconnect(s *Settings, client *access.Client, refused *refusal) (why string) {
+// reasonForNewHandshake returns why the connection should be closed after this HTTP request or gRPC call, or "" to keep it open. Only a
+// new handshake can get a missing certificate, or read another identity field from it. refused is nil if the request is served.
+func (from *peerInfo) reasonForNewHandshake(s *Settings, client *access.Client, refused *refusal) (why string) {
 	switch {
 	case refused != nil && (refused.reason == reason.TLSOutdated || refused.reason == reason.NoIdentity && !client.Forwarded()):
 		return refused.reason
@@ -45,10 +44,9 @@ func (from *sender) reasonToReconnect(s *Settings, client *access.Client, refuse
 
 // mayForceReconnect reports whether a gRPC connection that needs a new handshake may be closed.
 //
-// The exception is a refused hook call of EMQX on a connection whose handshake already asked for a certificate. A new handshake would
-// probably fail, and EMQX would then not reconnect until its exhook is restarted. If the connection stays open, it works again as soon as
-// the operator restores the settings.
-func (from *sender) mayForceReconnect(path string, refused *refusal) bool {
+// It may, unless the call is a refused hook of EMQX and the handshake has already asked for a certificate. A new handshake would probably
+// fail too, and EMQX would not reconnect until its exhook is restarted. An open connection works again once the settings are restored.
+func (from *peerInfo) mayForceReconnect(path string, refused *refusal) bool {
 	return !isHookCall(path) || refused == nil || !from.certRequested
 }
 
@@ -75,7 +73,7 @@ type outdatedCacheKey struct {
 
 // Problem returns a [problem.Problem] while the listener has clients that could not connect again with the same handshake, or else nil.
 func (l *Listener) Problem() error {
-	s, o := l.settings.Load(), &l.outdated
+	s, o := l.settings.Load(), &l.outdatedTLS
 	if s.Certificates == nil {
 		return nil
 	}
@@ -119,17 +117,18 @@ func (l *Listener) countOutdated(s *Settings) error {
 // they carry a WebSocket.
 func (c *conn) outdatedBy(s *Settings) (cause string, isGRPC bool) {
 	c.mu.Lock()
-	_, dedicated := c.traffic().lease()
+	_, hasOwnEndpoint := c.protocolState().latestLease() // For HTTP, only after an upgrade.
 	p, x, served := c.client.protocol(), c.client.extra, c.phase >= phaseServed
 	c.mu.Unlock()
-	if !served || p.requests && !dedicated || c.closing.Load() {
+	if !served || p.isHTTP && !hasOwnEndpoint || c.closing.Load() {
 		return "", false
 	}
 	if r := s.checkHandshake(x); r != nil {
-		return r.err.Error(), p.calls
+		return r.err.Error(), p.isGRPC
 	}
-	if s.NeedsIdentity && !x.tls.verified && x.reported == nil {
-		return "the client has sent no certificate, which tls.identity now requires", p.calls
+	describedByBalancer := x.reported != nil
+	if s.NeedsIdentity && !x.tls.verified && !describedByBalancer {
+		return "the client has sent no certificate, which tls.identity now requires", p.isGRPC
 	}
 	return "", false
 }

@@ -43,7 +43,7 @@ func (l *liveRig) plantFaultyPackets() *faultyPackets {
 	defer c.mu.Unlock()
 	d := l.relay.Detach([]relay.Pair{c.pair})[0].Detached
 	_, live := livemove.Unwrap(d.Follow)
-	f := &faultyPackets{Packets: &c.packets}
+	f := &faultyPackets{Packets: &c.follower}
 	client, upstream := duplicate(l.t, d.Client), duplicate(l.t, d.Upstream)
 	d.Release()
 	var err error

@@ -48,11 +48,11 @@ func (p *pendingPair) Open(d *dial.Dialer, addr string, header []byte) (dial.Con
 }
 
 func (p *pendingPair) Canceled() bool {
-	why, _ := p.state()
+	why, _ := p.requestedClose()
 	return why != ""
 }
 
-func (p *pendingPair) state() (why string, aborted bool) {
+func (p *pendingPair) requestedClose() (why string, aborted bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.reason, p.aborted

@@ -21,9 +21,8 @@ const (
 	HTTP Protocol = "http"
 	// Auto detects the protocol of each connection from its first bytes. It can detect all the protocols above except TCP.
 	Auto Protocol = "auto"
-	// WebSocket is used only to match routes, and no listener has it. An Auto listener may forward a request for MQTT over WebSocket as
-	// plain HTTP, instead of sending it to a broker. Such a request has this protocol. The routes for HTTP apply to it. The routes that
-	// refuse MQTTOverWebSocket apply too, so that a client cannot get around them.
+	// WebSocket is used only to match routes. On an Auto listener, it stands for a WebSocket request that offers MQTT, while the request is
+	// treated as HTTP. The routes for HTTP apply to it, and so do the routes that refuse MQTTOverWebSocket, so that it cannot bypass them.
 	WebSocket Protocol = "websocket"
 )
 
@@ -31,28 +30,30 @@ const (
 // half-close, so this time only lets bytes that are on their way arrive.
 const mqttLinger = 5 * time.Second
 
-// protocol has the properties of a [Protocol]. Code outside the [handler] tests these properties instead of comparing names, so that a new
+// protocolProperties describes a [Protocol]. Code outside the [handler] tests these properties instead of comparing names, so that a new
 // protocol needs only its handler and an entry in protocols.
-type protocol struct {
-	name        Protocol
-	framing     framing // How the client frames MQTT packets, or nil if the protocol carries no MQTT.
-	terminated  bool    // mqedge terminates the WebSocket, and the endpoint gets plain MQTT.
-	forwardable bool    // A load balancer can name the client in a header field, such as X-Forwarded-For.
-	answers     bool    // A client that exceeds a limit is told so, in a response to its first message.
-	opaque      bool    // mqedge does not parse the stream. The server may speak first, and the client may half-close.
-	requests    bool    // The connection carries HTTP requests.
-	calls       bool    // The connection carries gRPC calls. These may be EMQX's hooks, on which all logins depend.
+type protocolProperties struct {
+	name               Protocol
+	framing            framing // How the client frames MQTT packets, or nil if the protocol carries no MQTT.
+	unwrapsWebSocket   bool    // mqedge terminates the WebSocket, and the endpoint gets plain MQTT.
+	mayHaveHTTPHeaders bool    // So a load balancer can send the client's address, for example in X-Forwarded-For.
+	explainsLimits     bool    // A client that exceeds a limit is told so, in a response to its first message.
+	isRawTCP           bool    // mqedge does not parse the stream. The server may speak first, and the client may half-close.
+	isHTTP             bool
+	isGRPC             bool // The calls may be EMQX's hooks, on which all logins depend.
 }
 
 // protocols are indexed by client.protocolIndex. [Auto] stands for a connection whose protocol is not known yet.
-var protocols = [...]protocol{
-	{name: TCP, opaque: true},
-	{name: MQTT, framing: plainFraming{}, answers: true},
-	{name: MQTTOverWebSocket, framing: webSocketFraming{}, forwardable: true, answers: true},
-	{name: HTTP, forwardable: true, answers: true, requests: true},
-	{name: GRPC, forwardable: true, calls: true},
-	{name: Auto, forwardable: true, answers: true},
-	terminatedWebSocket: {name: MQTTOverWebSocket, framing: webSocketFraming{}, terminated: true, forwardable: true, answers: true},
+var protocols = [...]protocolProperties{
+	{name: TCP, isRawTCP: true},
+	{name: MQTT, framing: plainFraming{}, explainsLimits: true},
+	{name: MQTTOverWebSocket, framing: webSocketFraming{}, mayHaveHTTPHeaders: true, explainsLimits: true},
+	{name: HTTP, mayHaveHTTPHeaders: true, explainsLimits: true, isHTTP: true},
+	{name: GRPC, mayHaveHTTPHeaders: true, isGRPC: true},
+	{name: Auto, mayHaveHTTPHeaders: true, explainsLimits: true},
+	terminatedWebSocket: {
+		name: MQTTOverWebSocket, framing: webSocketFraming{}, unwrapsWebSocket: true, mayHaveHTTPHeaders: true, explainsLimits: true,
+	},
 }
 
 // terminatedWebSocket is the index of the last entry in protocols, for clients whose WebSocket mqedge terminates. That entry is also named
@@ -61,25 +62,29 @@ var protocols = [...]protocol{
 const terminatedWebSocket = 6
 
 // endpointFraming returns how MQTT packets travel between mqedge and the endpoint, or nil if the protocol carries none.
-func (p *protocol) endpointFraming() framing {
-	if p.terminated {
+func (p *protocolProperties) endpointFraming() framing {
+	if p.unwrapsWebSocket {
 		return plainFraming{}
 	}
 	return p.framing
 }
 
 // reachesEndpointAsMQTT reports whether the endpoint speaks MQTT directly over TCP or TLS.
-func (p *protocol) reachesEndpointAsMQTT() bool { return p.endpointFraming() == plainFraming{} }
+func (p *protocolProperties) reachesEndpointAsMQTT() bool {
+	return p.endpointFraming() == plainFraming{}
+}
 
 // forwardsWebSocket reports whether the endpoint speaks MQTT over WebSocket.
-func (p *protocol) forwardsWebSocket() bool { return p.endpointFraming() == webSocketFraming{} }
+func (p *protocolProperties) forwardsWebSocket() bool {
+	return p.endpointFraming() == webSocketFraming{}
+}
 
-func (p *protocol) mqtt() bool { return p.framing != nil }
+func (p *protocolProperties) mqtt() bool { return p.framing != nil }
 
 // protocolIndexOf returns the index of p in protocols. An unknown protocol counts as TCP, because a later version of mqedge could hand over
 // a connection whose protocol this version does not know.
 func protocolIndexOf(p Protocol) byte {
-	return byte(max(slices.IndexFunc(protocols[:], func(known protocol) bool { return known.name == p }), 0))
+	return byte(max(slices.IndexFunc(protocols[:], func(known protocolProperties) bool { return known.name == p }), 0))
 }
 
-func (p Protocol) properties() *protocol { return &protocols[protocolIndexOf(p)] }
+func (p Protocol) properties() *protocolProperties { return &protocols[protocolIndexOf(p)] }

@@ -10,20 +10,24 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// readProxyHeader reads the PROXY protocol header if the peer is in proxy_protocol.trust. A second call does nothing.
+// expectsProxyHeader reports whether the peer is in proxy_protocol.trust, and so must begin with a PROXY protocol header.
+func (s *setup) expectsProxyHeader() bool { return s.settings.SendsHeader(s.client.peer().Addr()) }
+
+// readProxyHeader reads the header, if one is expected. A second call does nothing.
 func (s *setup) readProxyHeader() error {
 	if s.headerRead {
 		return nil
 	}
-	if s.headerRead = true; !s.settings.SendsHeader(s.client.peer().Addr()) {
+	s.headerRead = true
+	if !s.expectsProxyHeader() {
 		return nil
 	}
 	s.stream.tcp.SetReadDeadline(time.Now().Add(s.settings.ProxyTimeout))
 	defer s.stream.tcp.SetReadDeadline(time.Time{})
-	s.stream.clientWait.begin()
+	s.stream.slowClientTimer.begin()
 	h, rest, err := proxyheader.Read(s.stream.tcp)
-	s.stream.clientWait.end()
-	s.stream.clientWait.headerSize = s.stream.tcp.Received() - len(rest)
+	s.stream.slowClientTimer.end()
+	s.stream.slowClientTimer.headerSize = s.stream.tcp.Received() - len(rest) // These bytes are not the client's.
 	s.stream.tcp.Unread(rest)
 	switch {
 	case dial.IsTimeout(err):
@@ -38,26 +42,26 @@ func (s *setup) readProxyHeader() error {
 	s.peer.UseHeader(h, s.settings.TLS != nil)
 	s.keepDestination(h.Destination)
 	x := s.client.editExtra()
-	x.proxied = h.Source
+	x.proxyHeaderAddr = h.Source
 	if s.peer.Offloaded() { // The load balancer has terminated TLS, and describes it in the header.
 		s.client.tlsVersion = tlsVersionNamed(h.TLS.Version)
-		x.reported = &reported{commonName: h.TLS.CommonName, serverName: h.TLS.ServerName}
+		x.reported = &reportedClient{commonName: h.TLS.CommonName, serverName: h.TLS.ServerName}
 	}
-	s.publish()
+	s.copyToConn()
 	return nil
 }
 
-// refuseProxyHeader makes sure that a PROXY header from an untrusted peer does not reach an endpoint. The parsers of TLS and plain MQTT
-// reject such a header anyway. For other protocols, refuseProxyHeader waits for the client's first bytes and peeks at them. So a protocol
-// in which the server speaks first does not work for an untrusted peer.
-func (s *setup) refuseProxyHeader() error {
+// refuseUntrustedProxyHeader keeps an untrusted peer's PROXY header from reaching an endpoint. The parsers of TLS and CONNECT reject such a
+// header anyway. For other protocols, it waits for the client's first bytes and peeks at them. So a protocol in which the server speaks
+// first does not work for an untrusted peer.
+func (s *setup) refuseUntrustedProxyHeader() error {
 	settings, p := s.settings, s.client.protocol()
-	isPlainMQTT := p.mqtt() && !p.forwardable
-	if settings.Trust == nil || settings.SendsHeader(s.client.peer().Addr()) || settings.TLS != nil || isPlainMQTT {
+	beginsWithConnect := p.mqtt() && !p.mayHaveHTTPHeaders
+	if settings.Trust == nil || s.expectsProxyHeader() || settings.TLS != nil || beginsWithConnect {
 		return nil
 	}
 	timeout, timeoutReason := settings.ConnectTimeout, reason.ConnectTimeout
-	if p.opaque {
+	if p.isRawTCP {
 		timeout, timeoutReason = settings.IdleTimeout, string(relay.IdleTimeout)
 	}
 	var beginsWithHeader bool

@@ -11,9 +11,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// reach runs the login that [setup.decide] has prepared: it tries endpoints until one accepts the client. For MQTT it returns that
-// endpoint's response to CONNECT. Unless there is an error, s.upstream is connected afterwards.
-func (s *setup) reach() (reach.Response, error) {
+// connectToEndpoint runs the login that [setup.decide] has prepared: it tries endpoints until one accepts the client. For MQTT it returns
+// that endpoint's response to CONNECT. Unless there is an error, s.upstream is connected afterwards.
+func (s *setup) connectToEndpoint() (reach.Response, error) {
 	l := &s.login
 	l.Header = l.Dialer.AppendHeader(s.stream.scratch[:0], &s.decision.Client)
 	e, response, err := l.Run()
@@ -28,8 +28,8 @@ func (s *setup) reach() (reach.Response, error) {
 
 func loginRefusal(err error) *refusal {
 	switch _, declined := errors.AsType[*reach.Declined](err); {
-	case err == reach.ErrCanceled: // mqedge is closing the connection, and [setup.refuse] fills in the reason.
-		return &refusal{status: 503}
+	case err == reach.ErrCanceled:
+		return closingRefusal()
 	case err == reach.ErrClientLeft, err == reach.ErrClientSilent:
 		return &refusal{reason: reason.ClientGone, status: 400, err: err}
 	case errors.Is(err, balancer.ErrNoEndpoint):
@@ -64,5 +64,5 @@ func (s *setup) releaseEndpoint() {
 		return
 	}
 	s.upstream.Close()
-	s.endpoint.release(balancer.Broken)
+	s.endpoint.release(neutralOutcome)
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // This file keeps a flood of clients that send nothing from filling a listener's limits and locking real devices out. A connection holds a
-// slot in each limit that applies to it, such as MaxHalfOpen. A client is awaited while its setup waits for it to send something. It is
-// slow once it has been awaited for too long; see slow.go.
+// slot in each limit that applies to it, such as MaxHalfOpen. A client is "awaited" while mqedge waits for its part of a handshake or
+// login. It becomes "slow" after silentAfter if it has sent nothing, and otherwise after slowAfter.
 
 const (
 	// sweepInterval is the minimum time between two calls of [reclaimer.sweep].
@@ -26,7 +26,7 @@ const (
 //
 // A new connection that finds a limit full calls [reclaimer.reclaim]. For connections that already wait, a timer calls [reclaimer.sweep].
 type reclaimer struct {
-	maxAwaited atomic.Int64 // [Settings].SlowClients. 0 turns beyondBudget off, but not the reclaiming of slots.
+	maxAwaited atomic.Int64 // From [Settings].SlowClients; see excessClients.
 	connLimit  *connectionLimit
 	budget     *budget.Budget
 
@@ -38,10 +38,10 @@ type reclaimer struct {
 	timer *time.Timer
 }
 
-func (r *reclaimer) watch(c *awaitedClient, holds slots) {
+func (r *reclaimer) watch(c *awaitedClient, heldSlots slotSet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c.holds = holds
+	c.heldSlots = heldSlots
 	r.awaited.push(c, time.Now())
 	if r.timer == nil {
 		r.timer = time.AfterFunc(silentAfter, r.sweep)
@@ -56,7 +56,7 @@ func (r *reclaimer) unwatch(c *awaitedClient) {
 
 // reclaim closes the first slow client in the ranking that holds the needed slot, if there is one. It returns all slots of that client.
 // They become free only when the client's setup has noticed the close.
-func (r *reclaimer) reclaim(needed slots, now time.Time) (freed slots, ok bool) {
+func (r *reclaimer) reclaim(needed slotSet, now time.Time) (freed slotSet, ok bool) {
 	r.mu.Lock()
 	if now.Sub(r.ranking.made) >= rankingLifetime {
 		r.ranking = rankSlowClients(r.awaited.oldest, now)
@@ -64,9 +64,9 @@ func (r *reclaimer) reclaim(needed slots, now time.Time) (freed slots, ok bool) 
 	c := r.ranking.pop(needed, now)
 	if c == nil {
 		r.mu.Unlock()
-		return slots{}, false
+		return slotSet{}, false
 	}
-	conn, freed := c.conn, c.holds // Once the lock is released, c may be reused for another connection.
+	conn, freed := c.conn, c.heldSlots // Once the lock is released, c may be reused for another connection.
 	r.awaited.remove(c)
 	r.mu.Unlock()
 	conn.closeNow(reason.MaxHalfOpen) // The reason is the same whichever limit was full.
@@ -77,8 +77,8 @@ func (r *reclaimer) reclaim(needed slots, now time.Time) (freed slots, ok bool) 
 // kernel's accept queue because memory or open files are short.
 func (r *reclaimer) sweep() {
 	now, awaited := time.Now(), r.countAwaited()
-	r.reclaimUpTo(r.connLimit.queueLength(), slots{limits: listenerLimit}, now)
-	r.reclaimUpTo(r.beyondBudget(awaited), slots{}, now)
+	r.reclaimUpTo(r.connLimit.queueLength(), slotSet{limits: listenerLimit}, now)
+	r.reclaimUpTo(r.excessClients(awaited), noParticularSlot, now)
 	r.scheduleSweep(now)
 }
 
@@ -88,7 +88,7 @@ func (r *reclaimer) countAwaited() int64 {
 	return r.awaited.n
 }
 
-func (r *reclaimer) reclaimUpTo(n int64, needed slots, now time.Time) {
+func (r *reclaimer) reclaimUpTo(n int64, needed slotSet, now time.Time) {
 	for range n {
 		if _, ok := r.reclaim(needed, now); !ok {
 			return
@@ -96,8 +96,8 @@ func (r *reclaimer) reclaimUpTo(n int64, needed slots, now time.Time) {
 	}
 }
 
-// beyondBudget returns how many slow clients should be closed to save memory and open files. A result of 0 or less means none.
-func (r *reclaimer) beyondBudget(awaited int64) int64 {
+// excessClients returns how many slow clients should be closed to save memory and open files. A result of 0 or less means none.
+func (r *reclaimer) excessClients(awaited int64) int64 {
 	switch limit := r.maxAwaited.Load(); {
 	case limit == 0:
 		return 0

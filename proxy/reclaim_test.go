@@ -21,7 +21,7 @@ func (r *rig) stall(t *testing.T, sent string) *net.TCPConn {
 		defer r.reclaimer.mu.Unlock()
 		latest := r.reclaimer.awaited.latest
 		isNew := latest != nil && time.Since(latest.since) >= 0
-		if !isNew || latest.tcp.Received() != len(sent) || latest.holds.limits&halfOpenLimit == 0 {
+		if !isNew || latest.tcp.Received() != len(sent) || latest.heldSlots.limits&halfOpenLimit == 0 {
 			return false
 		}
 		latest.since = time.Now().Add(time.Hour)
@@ -105,14 +105,14 @@ func TestASetupThatHasBegunKeepsItsPlaceThroughALongPause(t *testing.T) {
 		now := time.Now()
 		r.awaitedSince(now.Add(-c.waited))
 
-		if _, ok := r.reclaimer.reclaim(slots{perIPLimit, netip.MustParseAddr("203.0.113.9")}, now); ok {
+		if _, ok := r.reclaimer.reclaim(slotSet{perIPLimit, netip.MustParseAddr("203.0.113.9")}, now); ok {
 			t.Fatalf("%+v: a client was closed for the limit of another address", c)
 		}
 		for _, name := range c.order {
-			r.reclaimer.reclaim(slots{}, now)
+			r.reclaimer.reclaim(slotSet{}, now)
 			receiveEnd(t, clients[name])
 		}
-		if _, ok := r.reclaimer.reclaim(slots{}, now); ok {
+		if _, ok := r.reclaimer.reclaim(slotSet{}, now); ok {
 			t.Errorf("%+v: a further client was closed", c)
 		}
 	}
@@ -126,7 +126,7 @@ func TestASlotIsReclaimedFromAClientThatIsSlowAfterItsFirstMessage(t *testing.T)
 		send(t, client, first)
 		receive(t, client, 1) // AUTH, or the server's settings
 		testwait.Until(t, "the client is closed", func() bool {
-			_, ok := r.reclaimer.reclaim(slots{limits: halfOpenLimit}, time.Now().Add(slowAfter))
+			_, ok := r.reclaimer.reclaim(slotSet{limits: halfOpenLimit}, time.Now().Add(slowAfter))
 			return ok
 		})
 		receiveEnd(t, client)

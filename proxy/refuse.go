@@ -14,7 +14,6 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
-	"github.com/mqedge/mqedge/proxy/served"
 )
 
 const (
@@ -27,11 +26,11 @@ const (
 // readBeforeRefusing reads the client's first message, such as CONNECT, if err says that the client is over a connection limit. The client
 // can then be refused with a proper response instead of a close.
 func (s *setup) readBeforeRefusing(err error) {
-	if r, ok := errors.AsType[*refusal](err); !ok || !r.overLimit || !s.client.protocol().answers {
+	if r, ok := errors.AsType[*refusal](err); !ok || !r.tellClient || !s.client.protocol().explainsLimits {
 		return
 	}
-	defer s.listener.refusing.Add(-1)
-	if s.listener.refusing.Add(1) > maxRefusing {
+	defer s.listener.numRefusing.Add(-1)
+	if s.listener.numRefusing.Add(1) > maxRefusing {
 		return
 	}
 	s.shortenTimeouts(refuseTimeout)
@@ -51,16 +50,16 @@ func (s *setup) shortenTimeouts(timeout time.Duration) {
 // sendRefusal sends answer, which may be nil, to a refused client. Some HTTP clients read nothing until they have sent their whole body,
 // so the body is read and discarded. Meanwhile the connection counts towards maxRefusing instead of the listener's limits.
 func (s *setup) sendRefusal(answer []byte) {
-	if answer == nil || !s.http.uploads() {
+	if answer == nil || !s.http.hasRequestBody() {
 		s.stream.sendFinal(answer)
 		return
 	}
-	defer s.listener.refusing.Add(-1)
-	if s.listener.refusing.Add(1) > maxRefusing {
+	defer s.listener.numRefusing.Add(-1)
+	if s.listener.numRefusing.Add(1) > maxRefusing {
 		s.stream.sendFinal(answer)
 		return
 	}
-	s.releaseSlots(s.countedIn)
+	s.releaseSlots(s.slotsHeld)
 	if s.stream.send(answer) == nil {
 		relay.Linger(s.stream.conn)
 	}
@@ -69,7 +68,7 @@ func (s *setup) sendRefusal(answer []byte) {
 // refuse closes, counts and logs a connection whose [setup] has failed with err. The client is told why, if its protocol can do that.
 func (s *setup) refuse(err error) {
 	s.releaseEndpoint()
-	closeReason, aborted := s.pending.state()
+	closeReason, aborted := s.pending.requestedClose()
 	r := &refusal{reason: reason.ClientGone, status: 400, err: err}
 	errors.As(err, &r)
 	if errors.Is(r.err, budget.ErrUsedUp) { // Any step's read can fail with this error.
@@ -80,16 +79,16 @@ func (s *setup) refuse(err error) {
 	}
 	s.guarded(func() {
 		if !aborted {
-			s.sendRefusal(s.handler.answer(s, r))
+			s.sendRefusal(s.handler.refusalResponse(s, r))
 		}
 		s.stream.closeWrite()
 	})
 	s.stream.tcp.Close()
 	l := s.listener
 	if s.stream.tcp.Admission() == budget.OnlyToAnswer {
-		l.relay.Budget().Answered()
+		l.relay.Budget().Answered() // A shortage admits few such connections at a time.
 	}
-	s.releaseSlots(halfOpenLimit)
+	s.releaseSlots(halfOpenLimit) // finishRefused releases the other slots.
 	text := r.Error()
 	switch r.reason {
 	case reason.HealthCheck, reason.Challenge:
@@ -99,13 +98,13 @@ func (s *setup) refuse(err error) {
 	default:
 		l.refused.add(r.reason)
 		l.lastRefusal.Store(&text)
-		s.reportRefusal(r.reason)
+		s.reportRefusedArrival(r.reason)
 	}
 	if d, ok := errors.AsType[*reach.Declined](r.err); ok {
 		l.countDeclinedCode(d.Level, d.Code)
 	}
 	l.log.Debug("refused", "client", s.client.realAddr(), "peer", s.client.peer(), "reason", r.reason, "error", r.err)
-	s.publish()
+	s.copyToConn()
 	record := accesslog.Record{Status: r.status, Reason: r.reason}
 	if !s.guarded(func() { record.Error = s.recordRefusal(r) }) { // After a panic, record the refusal without an explanation.
 		s.guarded(func() { l.refusedHistory.Add(s.client.refusedEntry(l.name, r.reason, refused.Explanation{What: text})) })
@@ -113,14 +112,15 @@ func (s *setup) refuse(err error) {
 	s.conn.finishRefused(record)
 }
 
-// reportRefusal reports a refusal to [Settings].Arrived, which tracks whether evicted clients manage to reconnect. If a limit refuses the
-// client before its route is known, the refusal is attributed to the listener's default upstream.
-func (s *setup) reportRefusal(why string) {
+// reportRefusedArrival reports a refusal to [Settings].Arrived, which tracks whether evicted clients manage to reconnect. A client that has
+// no route yet is attributed to the listener's default upstream.
+func (s *setup) reportRefusedArrival(why string) {
 	if why == reason.Blocked { // A blocked client is not expected to reconnect.
 		return
 	}
 	upstream := cmp.Or(s.decision.Upstream(), &s.settings.Route)
-	s.conn.reportArrival(upstream.Name, balancer.Lease{}, served.Untold)
+	var noEndpoint balancer.Lease
+	s.conn.reportArrival(upstream.Name, noEndpoint, sessionUnknown)
 }
 
 // recordRefusal adds the client to [Listener.Refused] and [Listener.Logins]. It returns the error text for the access log, or "" for a
@@ -156,12 +156,12 @@ func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 
 // facts collects what package refused needs to explain a refusal to operators.
 func (s *setup) facts(r *refusal) refused.Facts {
-	f, t := s.settings.facts(s.client.realAddr().Addr()), s.client.tls()
+	f, t := s.settings.refusalFacts(s.client.realAddr().Addr()), s.client.tls()
 	f.Progress = s.progress(r)
 	if t != nil {
 		f.TLSVersion = t.version
 		mayHaveRejectedCert := !t.complete() || f.Progress == refused.AfterHandshake
-		if store := s.settings.Certificates; store != nil && mayHaveRejectedCert {
+		if store := s.settings.Certificates; store != nil && mayHaveRejectedCert { // Check the listener's own certificate.
 			f.Invalid, f.LacksName = store.Invalid(t.serverName, time.Now()), store.LacksName(t.serverName)
 		}
 		if failed, ok := errors.AsType[*relay.HandshakeError](r.err); ok {
@@ -184,7 +184,7 @@ func (s *setup) progress(r *refusal) refused.Progress {
 		return refused.InHandshake
 	case s.stream.bytesIn > 0 && (s.settings.TLS == nil || t != nil):
 		return refused.InFirstPacket
-	case beganHandshake && !s.fromHTTP:
+	case beganHandshake && !s.upgradedFromHTTP:
 		return refused.AfterHandshake
 	}
 	return refused.SentNothing

@@ -32,17 +32,17 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 	lease := pool.AdoptConnection("10.0.0.9:1883", "", "")
 	defer lease.Done(balancer.Served)
 	c := &conn{
-		listener: l, id: 7, acceptOffset: -time.Hour, moveObstacle: takeover.TopicAliases, routedByShare: true, setupBytesIn: 10, setupBytesOut: 11,
+		listener: l, id: 7, acceptOffset: -time.Hour, moveObstacle: takeover.TopicAliases, routedByShare: true, setupFromClient: 10, setupToClient: 11,
 		client: client{
 			connect: packConnect(mqtt.Connect{Level: 5, CleanStart: true, SessionExpiry: 60, KeepAlive: 60, ClientID: "\xff", Username: "ann"}),
-			extra: &extra{
-				proxied:  at("192.0.2.1:1"),
-				reported: &reported{client: at("192.0.2.2:2"), commonName: "device", serverName: "edge.test"},
-				zone:     new("eth0"),
-				details:  &accesslog.Details{Local: at("10.0.0.1:8883"), Subject: "CN=device", NotAfter: time.Unix(1<<31, 0).UTC()},
-				tls:      tlsInfo{version: 0x303, cipher: 0xc02f, verified: true, serverName: "edge.test", alpn: "mqtt", clientCN: "balancer"},
-				request:  &routedRequest{"edge.test", "/mqtt"},
-				chains:   (&certs.SavedChains{Serial: []byte("serial"), Issuer: []byte("issuer")}).Restore(),
+			extra: &clientExtra{
+				proxyHeaderAddr: at("192.0.2.1:1"),
+				reported:        &reportedClient{client: at("192.0.2.2:2"), commonName: "device", serverName: "edge.test"},
+				zone:            new("eth0"),
+				details:         &accesslog.Details{Local: at("10.0.0.1:8883"), Subject: "CN=device", NotAfter: time.Unix(1<<31, 0).UTC()},
+				tls:             tlsInfo{version: 0x303, cipher: 0xc02f, verified: true, serverName: "edge.test", alpn: "mqtt", clientCN: "balancer"},
+				request:         &routedRequest{"edge.test", "/mqtt"},
+				chains:          (&certs.SavedChains{Serial: []byte("serial"), Issuer: []byte("issuer")}).Restore(),
 			},
 			peerIP: netip.MustParseAddr("fe80::1").As16(), peerPort: 3,
 			keepAlive: 30, connackCode: 3, tlsVersion: tlsVersionNamed("TLSv1.1"), protocolIndex: protocolIndexOf(MQTT),
@@ -84,7 +84,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 		t.Errorf("it is %v older or younger", d)
 	}
 	of := func(c *conn) [5]any {
-		return [5]any{c.id, c.moveObstacle, c.routedByShare, c.setupBytesIn, c.setupBytesOut}
+		return [5]any{c.id, c.moveObstacle, c.routedByShare, c.setupFromClient, c.setupToClient}
 	}
 	if of(got) != of(c) {
 		t.Errorf("got %v, want %v", of(got), of(c))
@@ -96,10 +96,10 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 
 func TestAdoptedConnectionsShareWhatIsKnownOfTheirTLS(t *testing.T) {
 	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
-	var extras [2]*extra
+	var extras [2]*clientExtra
 	for i := range extras {
 		m := SavedConn{Protocol: MQTT, TLS: &SavedTLS{Version: 0x304, Cipher: 0x1301, ServerName: "edge.test"}}
-		extras[i] = m.client(&l.tlsExtras).extra
+		extras[i] = m.client(&l.sharedTLS).extra
 	}
 	if extras[0] != extras[1] {
 		t.Error("each takes memory of its own")
@@ -131,7 +131,7 @@ func TestASessionFromAnOlderVersionIsPersistentIfItMayBe(t *testing.T) {
 		{ClientID: "d", Level: 5, Transient: true}:  false,
 	} {
 		m := SavedConn{Protocol: MQTT, Connect: &saved}
-		if c := m.client(&l.tlsExtras); c.isPersistent() != want {
+		if c := m.client(&l.sharedTLS); c.isPersistent() != want {
 			t.Errorf("%+v: persistent is %v", saved, !want)
 		}
 	}

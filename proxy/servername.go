@@ -9,9 +9,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// missingServerName explains why a client matches no route, if the cause is that it has no TLS server name (SNI). The result is a
+// explainMissingSNI explains why a client matches no route, if the cause is that it has no TLS server name (SNI). The result is a
 // [refused.NoServerName] that says why the name is missing, or nil if a name would not have helped.
-func (s *Settings) missingServerName(c *client, peer *access.Peer, r *access.Request) error {
+func (s *Settings) explainMissingSNI(c *client, peer *access.Peer, r *access.Request) error {
 	if !s.LacksServerName(peer, r) {
 		return nil
 	}
@@ -21,7 +21,7 @@ func (s *Settings) missingServerName(c *client, peer *access.Peer, r *access.Req
 		return refused.NameNotForwarded
 	case c.tlsVersion != withoutTLS:
 		return refused.NameNotSent
-	case c.extra.proxied.IsValid(): // The load balancer may have terminated TLS without saying so in its PROXY header.
+	case c.extra.proxyHeaderAddr.IsValid(): // The load balancer may have terminated TLS without saying so in its PROXY header.
 		return refused.NameNotForwarded
 	case s.TLS != nil || s.Routes.PassedThrough:
 		return refused.NameWithoutTLS
@@ -29,7 +29,7 @@ func (s *Settings) missingServerName(c *client, peer *access.Peer, r *access.Req
 	return nil // This listener does not look for a name, so sending one would not help.
 }
 
-// intendedRequest describes r for missingServerName. A listener that detects the protocol ([Auto]) treats MQTT over WebSocket and gRPC as
+// intendedRequest describes r for explainMissingSNI. A listener that detects the protocol ([Auto]) treats MQTT over WebSocket and gRPC as
 // plain HTTP if no route takes them. The result names the protocol that the client meant to use instead.
 func (s *Settings) intendedRequest(r *http.Request) *access.Request {
 	isCall := r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")

@@ -38,7 +38,8 @@ type Calls interface {
 	Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error)
 }
 
-// Route names an upstream, and says how clients reach it. With protocol Auto, only one of Calls, Requests and Upstream is set.
+// Route names an upstream, and says how clients reach it. The upstream is in Calls for gRPC, in Requests for HTTP, and in Upstream for MQTT
+// and TCP. With protocol Auto, only one of the three is set.
 type Route struct {
 	Name           string             // the upstream's name
 	Calls          Calls              // for GRPC, which uses no other field
@@ -47,12 +48,15 @@ type Route struct {
 	Dialer         dial.Dialer        // how the endpoints of Upstream are reached
 	WebSocketPort  int                // with Auto: the endpoints' port for MQTTOverWebSocket; 0 = the port in their address
 	ConnackTimeout time.Duration      // for the response to CONNECT; it also limits how long further endpoints are tried
-	MaxConnackWait time.Duration      // ConnackTimeout is extended up to this while no other endpoint would be faster; not in live moves
+	MaxConnackWait time.Duration      // the longer limit for that response if no faster endpoint can be tried; not in live moves
 	Tries          int                // the maximum number of endpoints to try for one connection; 0 = all
 	HashKey        string             // what the pool hashes on: client_id, username, source_ip, source_net or sni; "" = no hashing
-	MoveLive       bool               // MQTT: CONNECT is kept, so that clients can move to another endpoint while they stay connected
-	LiveMove       translate.Settings // with MoveLive: how to rewrite the packets of clients that could not move otherwise
+	MoveLive       bool               // turns live moves on: MQTT clients can change their endpoint while they stay connected
+	LiveMove       translate.Settings // options for those moves: how to rewrite the packets of clients that could not move otherwise
 }
+
+func (r *Route) servesHTTP() bool      { return r != nil && r.Requests != nil }
+func (r *Route) servesMQTTOrTCP() bool { return r != nil && r.Upstream != nil }
 
 // login prepares the search for a client's endpoint. The caller adds the timeouts, CONNECT and any WebSocket request.
 func (r *Route) login(c *client) reach.Login {
@@ -79,13 +83,13 @@ type Settings struct {
 	Policy
 
 	TCP              relay.TCP      // for connections from clients; applied by [Socket.Assign]
-	CallerTCP        relay.TCP      // It replaces TCP once a connection turns out to be for gRPC.
+	CallerTCP        relay.TCP      // for connections from gRPC clients, such as EMQX; replaces TCP
 	TLS              *tls.Config    // nil = plain TCP from clients
 	Certificates     *certs.Store   // the source of the TLS configuration; its CRLs and other rules also apply to open connections; may be nil
 	ClientsVerified  bool           // TLS verifies every client certificate, even if tls.ConnectionState.VerifiedChains stays empty
 	Identity         certs.Identity // the field of a client certificate that is used instead of its common name (tls.identity)
 	MaxRecordSize    int            // The maximum payload of TLS records to clients; 0 means the default of the relay.
-	StdRecords       bool           // crypto/tls handles the TLS records of clients instead of the relay.
+	StdRecords       bool           // Use the standard library, not the relay's own code, to encrypt and decrypt TLS records.
 	HandshakeTimeout time.Duration  // for the TLS handshake, and again for the head of a request or the HTTP/2 preface
 
 	ProxyTimeout time.Duration // for the PROXY header of a peer in Policy.Trust
@@ -106,16 +110,16 @@ type Settings struct {
 	IdleTimeout    time.Duration // time without bytes; for MQTT with a keep alive, see keepAliveTimeout
 
 	KeepAliveMultiplier float64 // MQTT: for how many keepalive intervals a client may be silent; 0 = the broker decides
-	TemporaryConnack    bool    // MQTT: a client that mqedge cannot serve at the moment gets a CONNACK before the close
-	SendDisconnect      bool    // MQTT 5: evictions and a shutdown end with a DISCONNECT, like a kick; applies to open connections too
+	TemporaryConnack    bool    // MQTT: send a CONNACK for a temporary refusal too, instead of just closing
+	SendDisconnect      bool    // MQTT 5: send DISCONNECT in every graceful close, not only in an operator's kick; also on open connections
 
 	MaxConnections      int           // 0 = no limit
 	MaxWaiting          int           // how many connections beyond MaxConnections wait for others to end; 0 = none
 	MaxWait             time.Duration // how long each of them waits
 	MaxConnectionsPerIP int           // 0 = no limit
 	MaxHalfOpen         int           // how many connections may be in their handshake or login; 0 = no limit
-	// SlowClients is how many new connections may wait for bytes from their clients. Beyond that, or while memory or open files are
-	// short, the [reclaimer] closes slow clients. 0 turns both rules off.
+	// SlowClients is how many new connections may wait for bytes from their clients. Slow clients are closed while more are waiting,
+	// and while memory or open files are short. With 0, they are closed only to make room in one of the limits above.
 	SlowClients int
 
 	ConnectRate    admit.Limit // for new connections
@@ -159,26 +163,26 @@ func keepAlives(seconds uint16, n float64) time.Duration {
 	return time.Duration(float64(seconds) * n * float64(time.Second))
 }
 
-func (s *Settings) facts(client netip.Addr) refused.Facts {
+func (s *Settings) refusalFacts(client netip.Addr) refused.Facts {
 	return refused.Facts{InDeny: s.Deny != nil && s.Deny.Match(client), MaxConnections: s.MaxConnections, MaxConnectionsPerIP: s.MaxConnectionsPerIP}
 }
 
-// grpcUpstreamFor returns the upstream that takes a peer's gRPC connection (the carrier), or nil if no route leads to a gRPC upstream.
-// forwarder says that the peer is a load balancer that names its clients.
+// grpcUpstreamFor returns the upstream that takes a peer's gRPC connection, or nil if no route leads to a gRPC upstream. forwarder says
+// that the peer is a trusted load balancer, whose calls may come from any client.
 //
-// perCall means that the route can differ from call to call. The carrier is then the upstream of the last possible route, which is the most
+// perCall means that the route can differ from call to call. The upstream is then that of the last possible route, which is the most
 // general. It passes on the calls that are routed to other upstreams.
-func (s *Settings) grpcUpstreamFor(peer *access.Peer, forwarder bool) (carrier Calls, perCall bool) {
+func (s *Settings) grpcUpstreamFor(peer *access.Peer, forwarder bool) (upstream Calls, perCall bool) {
 	reachable := s.Reachable(peer, string(GRPC), forwarder)
 	for _, r := range reachable {
 		if r != nil && r.Calls != nil {
-			carrier = r.Calls
+			upstream = r.Calls
 		}
 	}
-	return carrier, len(reachable) > 1 || forwarder
+	return upstream, len(reachable) > 1 || forwarder
 }
 
-func (s *Settings) servesCalls() bool {
+func (s *Settings) servesGRPC() bool {
 	return s.Protocol == GRPC ||
 		s.Protocol == Auto && s.Routes != nil && slices.ContainsFunc(s.Routes.Choices, func(c Choice) bool { return c.Route.Calls != nil })
 }

@@ -15,14 +15,14 @@ import (
 
 // setup holds the state of a client connection from its accept until it is served or refused. Start reading at [setup.steps].
 //
-// The steps are ordinary blocking code that runs in a coroutine, and only that coroutine uses the fields of the setup. Other goroutines,
-// such as the admin API, see what [setup.publish] has copied to the conn. They interrupt the setup by closing pending.
+// The steps are ordinary blocking code. On Linux, they run in a coroutine (iter.Pull), which an event loop resumes when a socket is
+// ready. Only the steps use these fields. Other code, such as the admin API, sees what [setup.copyToConn] has copied to the conn.
 type setup struct {
 	listener *Listener
 	conn     *conn
 	settings *Settings
 	stream   clientStream
-	pending  *pendingPair
+	pending  *pendingPair // Other goroutines interrupt the setup by closing it.
 
 	// handler points to the field mqtt or http if the protocol needs state. Both are part of the setup, so a handler costs no allocation.
 	handler handler
@@ -35,19 +35,19 @@ type setup struct {
 	upstream net.Conn // The connection to the endpoint that has accepted the client, or nil before that.
 	session  served.Session
 
-	// These fields have the same meaning as in conn, and publish copies them there.
+	// copyToConn copies these fields to the conn.
 	client        client
 	endpoint      endpointLink
-	countedIn     limitSet
-	moveObstacle  takeover.Reason
-	routedByShare bool
+	slotsHeld     limitSet        // The connection limits in which it holds a slot.
+	moveObstacle  takeover.Reason // What rules out a live move to another endpoint.
+	routedByShare bool            // The client meets the conditions of a route for a percentage of clients.
 
-	reclaimed slots // The slots of the last slow client that was closed to make room for this connection.
+	reclaimed slotSet // The slots freed for this connection by closing a slow client.
 
-	fromHTTP     bool // The connection was admitted earlier, and has carried HTTP requests before this setup.
-	headerRead   bool // The PROXY header has been read, if the connection has one.
-	viaForwarder bool // The peer is a load balancer, so the limits apply to the clients whose requests it forwards.
-	refusing     bool // The client will be refused. Its first message is read only so that it can be answered.
+	upgradedFromHTTP bool // The connection was admitted earlier, and has carried HTTP requests before this setup.
+	headerRead       bool // The PROXY header has been read, if the connection has one.
+	viaForwarder     bool // The peer is a load balancer, so the limits apply to the clients whose requests it forwards.
+	refusing         bool // The client will be refused. Its first message is read only so that it can be answered.
 }
 
 // handler performs the steps of a setup that depend on the protocol. Each implementation has its own file, such as mqtt.go or http.go.
@@ -57,14 +57,14 @@ type handler interface {
 	// serve gets an access decision, and passes the sockets to the relay, the HTTP server or a gRPC upstream. If serve returns an error,
 	// the connection is refused.
 	serve(s *setup) error
-	// answer returns the bytes that tell the client of a refusal, such as a CONNACK or an HTTP response. It returns nil to send nothing.
-	answer(s *setup, r *refusal) []byte
+	// refusalResponse returns the bytes that tell the client of a refusal, such as a CONNACK or an HTTP response, or nil to send nothing.
+	refusalResponse(s *setup, r *refusal) []byte
 }
 
 // refusesSilently is embedded by handlers whose protocol has no way to tell a client why it is refused.
 type refusesSilently struct{}
 
-func (refusesSilently) answer(*setup, *refusal) []byte { return nil }
+func (refusesSilently) refusalResponse(*setup, *refusal) []byte { return nil }
 
 // newSetup returns the setup of a new connection. Setups are reused to avoid heap fragmentation. Freed setups would leave gaps between the
 // connections' long-lived objects, and waste half of that memory.
@@ -77,7 +77,7 @@ func newSetup(a *arrival) *setup {
 	s.listener, s.settings, s.peer = l, l.settings.Load(), access.NewPeer(tcp)
 	s.conn, s.pending = a.conn, &a.pending
 	s.stream.conn, s.stream.tcp, s.stream.counters = tcp, tcp, &l.bytes
-	s.stream.clientWait = awaitedClient{reclaimer: &l.reclaimer, setup: s, conn: s.conn, tcp: tcp}
+	s.stream.slowClientTimer = awaitedClient{reclaimer: &l.reclaimer, setup: s, conn: s.conn, tcp: tcp}
 	s.client = newClient(s.peer.Addr())
 	s.setProtocol(s.settings.Protocol)
 	return s
@@ -110,7 +110,7 @@ func (s *setup) endAfterPanic() {
 		s.conn.closeNow(reason.InternalError)
 		return
 	}
-	s.stream.clientWait.end()
+	s.stream.slowClientTimer.end()
 	s.login.Abandon()
 	s.refuse(&refusal{reason: reason.InternalError, status: 500, err: panics.ErrRecovered})
 }
@@ -138,21 +138,22 @@ func (s *setup) steps() error {
 	if !s.conn.markFirstMessage() {
 		return &refusal{reason: reason.Shutdown, status: 503}
 	}
-	if err := s.checkReserve(); err != nil {
+	if err := s.protectHookReserve(); err != nil {
 		return err
 	}
 	return s.handler.serve(s)
 }
 
-// publish copies what the setup has learned so far to the conn, where other goroutines can see it. It must not be called once the
-// connection is served.
-func (s *setup) publish() {
+func (s *setup) closeRequested() bool { return s.pending.Canceled() }
+
+// copyToConn makes what the setup has learned so far visible to other goroutines. It must not be called once the connection is served.
+func (s *setup) copyToConn() {
 	c := s.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.client, c.endpoint, c.moveObstacle, c.routedByShare = s.client, s.endpoint, s.moveObstacle, s.routedByShare
-	c.countedIn = s.countedIn &^ halfOpenLimit // The conn releases these slots when it ends. The half-open slot is released earlier.
-	c.setupBytesIn, c.setupBytesOut = s.stream.bytesIn, s.stream.bytesOut
+	c.slotsHeld = s.slotsHeld &^ halfOpenLimit // The conn releases these slots when it ends. The slot of MaxHalfOpen is released earlier.
+	c.setupFromClient, c.setupToClient = s.stream.bytesIn, s.stream.bytesOut
 }
 
 func (s *setup) setProtocol(p Protocol) {
@@ -169,7 +170,7 @@ func (s *setup) setProtocol(p Protocol) {
 	default:
 		s.handler = tcpHandler{}
 	}
-	s.publish()
+	s.copyToConn()
 }
 
 // renewSettings switches to the listener's current settings, because a reload may have happened while the setup waited. The setup keeps its
@@ -185,14 +186,14 @@ func (s *setup) renewSettings() {
 // serve ends the setup by calling add, which takes ownership of the sockets.
 func (s *setup) serve(add func() (relay.Pair, error)) error {
 	s.releaseSlots(halfOpenLimit)
-	s.publish()
+	s.copyToConn()
 	s.recordRelayedLogin() // This comes before add, because the connection may end as soon as it is relayed.
 	err := s.conn.serve(s.pending, add)
 	if err != nil {
 		s.listener.logins.Cancel(s.conn.id)
 	}
-	// Do not count a client that the endpoint's CONNACK refuses (a code above 0), or a connection that was already counted as HTTP.
-	if err == nil && s.client.connackCode <= 0 && !s.fromHTTP {
+	// Do not count a client that the endpoint's CONNACK refuses, or a connection that was already counted as HTTP.
+	if err == nil && !s.client.connackRefused() && !s.upgradedFromHTTP {
 		s.listener.served.Add(1)
 	}
 	return err

@@ -28,16 +28,25 @@ func (s *setup) answerShortage() error {
 	if _, err := s.stream.peek(shortageFirstByteTimeout, func(b []byte) bool { return len(b) > 0 }); err != nil {
 		return shortage
 	}
-	if s.readProxyHeader() != nil || !s.isForwarder() && s.identify(nil) != nil || s.handshake() != nil {
+	if s.readProxyHeader() != nil {
+		return shortage
+	}
+	// Apply allow and deny, unless the peer is a load balancer that forwards other clients' requests.
+	if !s.peerIsForwarder() && s.checkClientAddress(noForwardedFields) != nil {
+		return shortage
+	}
+	if s.handshake() != nil {
 		return shortage
 	}
 	s.stream.conn.SetReadDeadline(time.Now().Add(shortageStepTimeout))
+	// The reader for WebSocket upgrades also recognises health checks.
 	_, _, err := ws.ReadRequest(s.stream.conn, ws.MaxUpgrade, s.settings.HealthPath)
-	switch bad, refused := errors.AsType[*ws.RefusalError](err); {
+	switch notUpgrade, refused := errors.AsType[*ws.RefusalError](err); {
 	case err == ws.ErrHealthCheck:
-		s.stream.send(ws.AppendHealth(nil, false))
+		const ready = false
+		s.stream.send(ws.AppendHealth(nil, ready))
 		return &refusal{reason: reason.HealthCheck, status: shortage.status}
-	case err == nil, refused && bad.Status != http.StatusBadRequest: // The client has sent some other valid HTTP/1.1 request.
+	case err == nil, refused && notUpgrade.Status != http.StatusBadRequest: // The client has sent some other valid HTTP/1.1 request.
 		s.stream.send(ws.AppendRefusal(nil, shortage.status, "the proxy is overloaded"))
 	}
 	return shortage

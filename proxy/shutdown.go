@@ -11,19 +11,19 @@ import (
 
 // This file has the steps that package edge takes to end a process's connections, in a shutdown or after an upgrade.
 //
-// EMQX makes gRPC calls (hooks) through mqedge, and needs them until the last client is gone. So gRPC connections are closed last. In this
-// file, a "caller" is a connection that is or may become a gRPC connection, and a "client" is any other connection.
+// EMQX makes gRPC calls (hooks) through mqedge, and needs them until the last client is gone. So gRPC connections are closed last. The
+// exported names call a gRPC connection a "caller", and any other a "client". "Devices" are the clients that want to stay connected.
 
 const pollInterval = 20 * time.Millisecond
 
 // Split returns the listeners that are only for gRPC, and the others.
 func Split(listeners []*Listener) (grpc, others []*Listener) {
-	return split(listeners, func(s *Settings) bool { return s.Protocol.properties().calls })
+	return split(listeners, func(s *Settings) bool { return s.Protocol.properties().isGRPC })
 }
 
 // KeepCalls makes the listeners that can serve gRPC refuse all other protocols from now on. It returns those listeners, and the others.
 func KeepCalls(listeners []*Listener) (grpc, others []*Listener) {
-	grpc, others = split(listeners, (*Settings).servesCalls)
+	grpc, others = split(listeners, (*Settings).servesGRPC)
 	for _, l := range grpc {
 		l.onlyGRPC.Store(true)
 	}
@@ -41,30 +41,29 @@ func split(listeners []*Listener, match func(*Settings) bool) (matching, others 
 	return matching, others
 }
 
-// markFirstMessage records that the client's first message has arrived. It returns false if the client must be refused because of
-// [KeepCalls].
+// markFirstMessage records that the connection's first message has arrived. It returns false if [KeepCalls] rules out its protocol.
 func (c *conn) markFirstMessage() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.listener.onlyGRPC.Load() && !c.client.protocol().calls {
+	if c.listener.onlyGRPC.Load() && !c.client.protocol().isGRPC {
 		return false
 	}
 	c.phase = phaseFirstMessage
 	return true
 }
 
-func (c *conn) isClient() bool {
+func (c *conn) isNotGRPC() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.mayCall()
+	return !c.mayBeGRPCLocked()
 }
 
-func (c *conn) isCaller() bool { return !c.isClient() }
+func (c *conn) mayBeGRPC() bool { return !c.isNotGRPC() }
 
-// mayCall reports whether the connection is a caller. c.mu is held.
-func (c *conn) mayCall() bool {
+// mayBeGRPCLocked counts a connection of unknown protocol only after [KeepCalls].
+func (c *conn) mayBeGRPCLocked() bool {
 	undecided := c.phase < phaseFirstMessage && c.listener.onlyGRPC.Load() // It will turn out to be gRPC, or be refused.
-	return c.client.protocol().calls || undecided
+	return c.client.protocol().isGRPC || undecided
 }
 
 // Settle waits until no connection of the listeners is still being set up, or ctx ends. In an upgrade, it lets the clients that have just
@@ -81,31 +80,31 @@ func Unserved(listeners []*Listener) (n int) {
 	return n
 }
 
-// SpareResponses lets HTTP responses without a Content-Length run until the given time, however quickly the shutdown closes other clients.
-// Event streams are not spared.
+// SpareResponses gives HTTP responses without a Content-Length a grace period until the given time, however quickly the shutdown closes
+// other clients. Event streams do not get it.
 func SpareResponses(listeners []*Listener, until time.Time) {
 	for _, l := range listeners {
-		l.responsesUntil.Store(&until)
+		l.responseGraceEnd.Store(&until)
 	}
 }
 
 // FinishDrain ends the gradual drain of a shutdown. It gracefully closes the remaining clients and HTTP responses without a Content-Length,
-// with the minimum grace periods. Clients that are still being set up are closed without a packet. FinishDrain does not wait.
+// with the minimum grace periods. Clients that are still being set up are closed at once, without a CONNACK. It does not wait.
 func FinishDrain(listeners []*Listener) {
-	for c := range connsOf(listeners, (*conn).isClient) {
-		c.closeSoon(reason.Shutdown, 0)
+	for c := range connsOf(listeners, (*conn).isNotGRPC) {
+		c.closeOrAbortSetup(reason.Shutdown, noExtraWait)
 		for _, response := range c.endlessResponses() {
-			response.Close(reason.Shutdown, 0)
+			response.Close(reason.Shutdown, noExtraWait)
 		}
 	}
 }
 
 // HasClients reports whether the listeners have connections other than those of gRPC.
-func HasClients(listeners []*Listener) bool { return !isEmpty(connsOf(listeners, (*conn).isClient)) }
+func HasClients(listeners []*Listener) bool { return !isEmpty(connsOf(listeners, (*conn).isNotGRPC)) }
 
 // Callers counts the gRPC connections of the listeners.
 func Callers(listeners []*Listener) (n int) {
-	for range connsOf(listeners, (*conn).isCaller) {
+	for range connsOf(listeners, (*conn).mayBeGRPC) {
 		n++
 	}
 	return n
@@ -117,11 +116,11 @@ func HasDevices(listeners []*Listener) bool { return !isEmpty(connsOf(listeners,
 func (c *conn) isDevice() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r, ok := c.pair.(*requests); ok {
-		return r.Upgrade() != nil
+	if httpConn, isHTTP := c.pair.(*requests); isHTTP {
+		return httpConn.Upgrade() != nil // It was upgraded, for example to WebSocket.
 	}
 	p := c.client.protocol()
-	return p.mqtt() || p.opaque
+	return p.mqtt() || p.isRawTCP
 }
 
 // AwaitClients returns true when no client is left, and false if ctx ends before that.
@@ -131,7 +130,7 @@ func AwaitClients(ctx context.Context, listeners []*Listener) bool {
 
 // CloseClients closes all clients at once, and returns how many there were.
 func CloseClients(listeners []*Listener) (closed int) {
-	for c := range connsOf(listeners, (*conn).isClient) {
+	for c := range connsOf(listeners, (*conn).isNotGRPC) {
 		c.closeNow(reason.Shutdown)
 		closed++
 	}
@@ -143,36 +142,38 @@ func CloseClients(listeners []*Listener) (closed int) {
 func DrainCalls(ctx context.Context, listeners []*Listener) {
 	poll(ctx, func() bool {
 		waiting := false
-		for c := range connsOf(listeners, (*conn).isCaller) {
+		for c := range connsOf(listeners, (*conn).mayBeGRPC) {
 			if c.isServed() {
-				c.closeSoon(reason.Shutdown, 0)
+				c.closeOrAbortSetup(reason.Shutdown, noExtraWait)
 			} else {
 				waiting = true
 			}
 		}
 		return !waiting
 	})
-	for c := range connsOf(listeners, (*conn).isCaller) {
-		c.closeSoon(reason.Shutdown, 0)
+	for c := range connsOf(listeners, (*conn).mayBeGRPC) {
+		c.closeOrAbortSetup(reason.Shutdown, noExtraWait)
 	}
 }
 
 // EndIdle closes the HTTP connections that have no request in progress. The other HTTP connections end after their responses, unless they
 // were upgraded to another protocol.
 func EndIdle(listeners []*Listener) {
-	for c := range connsOf(listeners, nil) {
+	for c := range allConns(listeners) {
 		c.mu.Lock()
-		c.traffic().closeIfIdle(reason.Shutdown)
+		c.protocolState().closeIfIdle(reason.Shutdown)
 		c.mu.Unlock()
 	}
 }
 
 // CloseAll closes all connections of the listeners at once.
 func CloseAll(listeners []*Listener, reason string) {
-	for c := range connsOf(listeners, nil) {
+	for c := range allConns(listeners) {
 		c.closeNow(reason)
 	}
 }
+
+func allConns(listeners []*Listener) iter.Seq[*conn] { return connsOf(listeners, nil) }
 
 func connsOf(listeners []*Listener, match func(*conn) bool) iter.Seq[*conn] {
 	return func(yield func(*conn) bool) {

@@ -20,25 +20,25 @@ const (
 	rankingLifetime = 250 * time.Millisecond
 )
 
-// isSilent reports whether an awaited client has sent nothing but a PROXY header, and has had enough time for its first byte.
+// isSilent reports whether the client has sent nothing but a PROXY header, and has had enough time for its first byte.
 func (c *awaitedClient) isSilent(now time.Time) bool {
 	return c.tcp.Received() <= c.headerSize && now.Sub(c.since) >= silentAfter
 }
 
-// isSlow reports whether an awaited client has used up its grace period, and so may be closed if its slots are needed.
+// isSlow reports whether the client has used up its grace period, and so may be closed if its slots are needed.
 func (c *awaitedClient) isSlow(now time.Time) bool {
 	return c.isSilent(now) || now.Sub(c.since) >= slowAfter
 }
 
-// slowRanking is a snapshot of the slow clients, in the order in which they are closed. It has a queue for each slot that can be needed,
-// because closing a client helps only if it holds that slot. A client is in the queues of all its slots.
+// slowRanking is a snapshot of the slow clients, in the order in which they are closed. Closing a client helps only in the limits that
+// count it. So there is a queue for each limit (for each address in the per-IP limit), and one with all slow clients.
 type slowRanking struct {
 	made   time.Time
-	queues map[slots][]*candidate
+	queues map[slotSet][]*candidate
 }
 
 // candidate is an entry of a slowRanking. Its client becomes nil when the step ends. A ranking cannot point to the client directly,
-// because setups are reused, and the pointer could then lead to another connection.
+// because an awaitedClient is part of a pooled [setup], and is reused for other connections.
 type candidate struct{ client *awaitedClient }
 
 // rankSlowClients ranks the slow clients of an [awaitedList]. Silent clients come first, because one that has sent something is more likely
@@ -53,13 +53,13 @@ func rankSlowClients(oldest *awaitedClient, now time.Time) slowRanking {
 			slow = append(slow, c)
 		}
 	}
-	r := slowRanking{made: now, queues: make(map[slots][]*candidate)}
+	r := slowRanking{made: now, queues: make(map[slotSet][]*candidate)}
 	for _, c := range slices.Concat(silent, slow) {
 		if c.candidate == nil {
 			c.candidate = &candidate{c}
 		}
-		for _, slot := range []slots{{}, {limits: listenerLimit}, {limits: halfOpenLimit}, {perIPLimit, c.holds.address}} {
-			if c.holds.include(slot) {
+		for _, slot := range []slotSet{noParticularSlot, {limits: listenerLimit}, {limits: halfOpenLimit}, {perIPLimit, c.heldSlots.address}} {
+			if c.heldSlots.contains(slot) {
 				r.queues[slot] = append(r.queues[slot], c.candidate)
 			}
 		}
@@ -69,7 +69,7 @@ func rankSlowClients(oldest *awaitedClient, now time.Time) slowRanking {
 
 // pop removes and returns the first client that holds the needed slot, or nil. It checks again, because a client may have finished
 // its step or sent its first byte since the ranking was made.
-func (r *slowRanking) pop(needed slots, now time.Time) *awaitedClient {
+func (r *slowRanking) pop(needed slotSet, now time.Time) *awaitedClient {
 	queue := r.queues[needed]
 	for i, entry := range queue {
 		if c := entry.client; c != nil && c.isSlow(now) {

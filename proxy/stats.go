@@ -14,12 +14,12 @@ type Stats struct {
 	ActiveGRPC   int               `json:"active_grpc"`             // part of Active: gRPC connections, such as for EMQX's hooks
 	HalfOpen     int               `json:"half_open"`               // part of Active: not served by an endpoint yet
 	Waiting      int               `json:"waiting"`                 // part of Active: queued for MaxConnections, ConnectRate or FullHandshakes
-	WaitingFull  int               `json:"waiting_full_handshakes"` // part of Waiting: queued for FullHandshakes
-	WaitingPlace int               `json:"waiting_max_connections"` // part of Waiting: queued for MaxConnections
+	WaitingFull  int               `json:"waiting_full_handshakes"` // part of Waiting: queued for a full TLS handshake
+	WaitingPlace int               `json:"waiting_max_connections"` // part of Waiting: queued for a slot in MaxConnections
 	Accepted     uint64            `json:"accepted_total"`          // by this process; it does not include Adopted
 	Served       uint64            `json:"served_total"`            // part of Accepted: refused neither by mqedge nor by the endpoint
 	Adopted      uint64            `json:"adopted_total"`           // handed over by the previous process, during an upgrade
-	HandedOver   uint64            `json:"moved_total"`             // handed over to the next process, during an upgrade
+	HandedOver   uint64            `json:"moved_total"`             // handed over to the next process, during an upgrade; not live moves
 	AcceptErrors uint64            `json:"accept_errors_total"`
 	Refused      map[string]uint64 `json:"refused"`          // by reason; never nil
 	Closed       map[string]uint64 `json:"closed"`           // by reason; never nil
@@ -51,9 +51,9 @@ func (s *Stats) LastRefusalDetail(why string) (detail string, found bool) {
 // withDetail formats a refusal for Stats.LastRefusal.
 func withDetail(why, detail string) string { return why + ": " + detail }
 
-// Stats returns the counters.
+// Stats returns the counters. Every client that an endpoint has refused counts as refused, unlike in the metrics.
 func (l *Listener) Stats() Stats {
-	s := l.counters()
+	s := l.statsForMetrics()
 	if n := s.Closed[reason.UpstreamDeclined]; n > 0 {
 		s.Refused[reason.UpstreamDeclined] += n
 		delete(s.Closed, reason.UpstreamDeclined)
@@ -61,9 +61,9 @@ func (l *Listener) Stats() Stats {
 	return s
 }
 
-// counters is like Stats, but for the metrics. If an endpoint has refused a client for a cause such as a wrong password, the client
-// counts as closed instead of refused, so that it triggers no alert; see [conn.countDeclined].
-func (l *Listener) counters() Stats {
+// statsForMetrics counts a client that an endpoint has refused for a cause such as a wrong password as closed, so that it triggers no
+// alert; see [conn.countDeclined].
+func (l *Listener) statsForMetrics() Stats {
 	s := Stats{
 		Active:       l.conns.len(),
 		ActiveGRPC:   int(l.grpcConns.Load()),
@@ -86,7 +86,7 @@ func (l *Listener) counters() Stats {
 
 		Declined: l.declined.snapshot(), RefusedRequests: l.failedRequests.snapshot(), ClosedEarly: l.closedEarly.Load(),
 	}
-	s.addUsage(l.servedByUsage.snapshot())
+	s.addServedCounts(l.servedByKind.snapshot())
 	for digit, n := range l.web.Requests() {
 		if n > 0 {
 			s.Requests[strconv.Itoa(digit)+"xx"] = n
@@ -99,8 +99,9 @@ func (l *Listener) counters() Stats {
 	return s
 }
 
-// usage is the key by which served connections are counted. A client cannot choose its values freely, so the number of keys is bounded.
-type usage struct {
+// connKind is the key by which served connections are counted, so that a scrape need not visit each of them. A client cannot choose its
+// values freely, so the number of keys is bounded.
+type connKind struct {
 	cipher     uint16 // 0 unless mqedge terminates the client's TLS
 	tlsVersion tlsVersion
 	mqttLevel  byte // 0 without MQTT
@@ -108,18 +109,18 @@ type usage struct {
 	upstream   string // "" if each HTTP request or gRPC call is routed separately
 }
 
-func usageOf(c *client, upstream string) usage {
-	return usage{c.cipher(), c.tlsVersion, min(c.connect.level, mqtt.Level5), c.protocol().name, upstream}
+func connKindOf(c *client, upstream string) connKind {
+	return connKind{c.cipher(), c.tlsVersion, min(c.connect.level, mqtt.Level5), c.protocol().name, upstream}
 }
 
-// addUsage fills in the maps of versions, ciphers and protocols, and the connections of the routes. Unused versions are listed with 0.
-func (s *Stats) addUsage(servedByUsage map[usage]uint64) {
+// addServedCounts fills in the maps of versions, ciphers and protocols, and the routes' connections. Unused versions are listed with 0.
+func (s *Stats) addServedCounts(servedByKind map[connKind]uint64) {
 	s.TLSVersions, s.TLSCiphers, s.Protocols = map[string]int{}, map[string]int{}, map[string]int{}
 	s.MQTTVersions = map[string]int{"3.1": 0, "3.1.1": 0, "5": 0}
 	for _, name := range tlsVersions {
 		s.TLSVersions[name] = 0
 	}
-	for u, count := range servedByUsage {
+	for u, count := range servedByKind {
 		n := int(count)
 		s.TLSVersions[tlsVersions[u.tlsVersion]] += n
 		s.Protocols[string(u.protocol)] += n

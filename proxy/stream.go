@@ -17,10 +17,10 @@ const setupWriteTimeout = 2 * time.Second
 
 // clientStream is a client's socket during its [setup]. It counts the bytes of the setup, which the relay never sees.
 type clientStream struct {
-	conn       net.Conn // tcp, or the TLS connection over tcp
-	tcp        *relay.Conn
-	counters   *relay.Counters
-	clientWait awaitedClient
+	conn            net.Conn // tcp, or the TLS connection over tcp
+	tcp             *relay.Conn
+	counters        *relay.Counters
+	slowClientTimer awaitedClient
 
 	bytesIn, bytesOut uint32
 	// scratch is used first by peek, then for the outgoing PROXY header. Once no other endpoint can be tried, it is reused for the packets
@@ -80,8 +80,8 @@ func (s *clientStream) peek(timeout time.Duration, enough func([]byte) bool) ([]
 		s.conn.SetReadDeadline(time.Now().Add(timeout))
 		defer s.conn.SetReadDeadline(time.Time{})
 	}
-	s.clientWait.begin()
-	defer s.clientWait.end()
+	s.slowClientTimer.begin()
+	defer s.slowClientTimer.end()
 	buf := s.scratch[:0]
 	for {
 		n, err := s.conn.Read(buf[len(buf):cap(buf)])

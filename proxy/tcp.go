@@ -21,7 +21,8 @@ type tcpHandler struct{ refusesSilently }
 // read finds the server name (SNI) in the ClientHello, if the listener passes TLS through and its routes match on that name. Otherwise read
 // waits for nothing, because the client may expect the server to speak first. A client that does not begin with TLS has no server name.
 func (tcpHandler) read(s *setup) error {
-	if s.settings.Routes == nil || !s.settings.Routes.PassedThrough || s.peer.Offloaded() {
+	terminatedByBalancer := s.peer.Offloaded()
+	if s.settings.Routes == nil || !s.settings.Routes.PassedThrough || terminatedByBalancer {
 		return nil
 	}
 	var hello sniff.ClientHello
@@ -40,8 +41,8 @@ func (tcpHandler) read(s *setup) error {
 	case hello.Message != nil:
 		s.client.tlsVersion = unknownTLS // The endpoint performs the handshake, and so chooses the version.
 		s.peer.UseServerName(relay.ServerName(hello.Message))
-		s.keepClientHello(hello.Message)
-		s.publish()
+		s.keepHelloForLog(hello.Message)
+		s.copyToConn()
 	}
 	return nil
 }
@@ -50,8 +51,9 @@ func (tcpHandler) serve(s *setup) error {
 	if err := s.decide(&access.Request{}); err != nil {
 		return err
 	}
-	s.stream.tcp.ExpectMore() // Send the TCP ACK for the end of the TLS handshake now, because no response follows that could carry it.
-	if _, err := s.reach(); err != nil {
+	// ExpectMore sends any delayed TCP ACK now, such as for the end of a TLS handshake, because no response follows that could carry it.
+	s.stream.tcp.ExpectMore()
+	if _, err := s.connectToEndpoint(); err != nil {
 		return err
 	}
 	return s.relay(relay.Options{Idle: s.settings.IdleTimeout})

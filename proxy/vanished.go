@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// vanishedAfter is how long a connection may wait for a TCP ACK before the endpoint's host counts as gone. It is just under ten rounds.
-	// Together with the time to detect that the endpoint is down, clients wait about a minute.
+	// vanishedAfter is how long a connection may wait for a TCP ACK before the endpoint's host counts as gone. It is just under ten times
+	// roundInterval. Detecting that the endpoint is down takes time too, so its clients are reset about a minute after the failure.
 	vanishedAfter = 38 * time.Second
 	// fastKeepAlive is the TCP keepalive time while an endpoint is down. Several probes fit into vanishedAfter. By default, sockets have a
 	// random keepalive time of 15 to 30 s. fastKeepAlive is below that range, so that it speeds up every socket.
@@ -46,8 +46,8 @@ func NewHostWatch(pool *balancer.Pool, listeners func() []*Listener) *HostWatch 
 	return &HostWatch{pool: pool, listeners: listeners, round: roundInterval, limit: vanishedAfter}
 }
 
-// Configure sets the TCP options of the upstream's connections, and must be called before Run. The watch acts only if t.ProbeFor is set,
-// which means tcp.user_timeout: auto. Otherwise the operator has chosen when to give up.
+// Configure sets the TCP options of the upstream's connections, and must be called before Run. The watch acts only with
+// tcp.user_timeout: auto, which is what sets the duration t.ProbeFor. Otherwise the operator has chosen when to give up.
 func (w *HostWatch) Configure(t relay.TCP) { w.tcp.Store(&t) }
 
 // Run watches until ctx ends. It visits no connection while all endpoints are up.
@@ -72,6 +72,7 @@ func (w *HostWatch) check(ctx context.Context) {
 		down = w.pool.MayHaveVanished()
 	}
 	suspects, cleared := w.updateTrackers(down)
+	// Restore the usual keepalive schedule of the connections that are no longer suspect.
 	w.inBatches(ctx, cleared, func(batch []*conn) { relay.ProbeEndpoints(pairsOf(batch), usual) })
 
 	frequent := usual
@@ -127,7 +128,7 @@ func (w *HostWatch) checkBatch(batch []*conn, t relay.TCP) {
 type ackTracker struct {
 	since      time.Time // When a round first saw the connection waiting.
 	unanswered int       // The unanswered probes and retransmissions at that time.
-	retried    bool      // An earlier round saw a further probe or retransmission, whose ACK has had time to arrive by now.
+	retried    bool      // That number has changed since, so the kernel has tried again.
 }
 
 // overdue records that the connection is waiting, and reports whether it has waited longer than limit although the kernel has retried. Time
@@ -139,7 +140,7 @@ func (t *ackTracker) overdue(acks relay.Acks, now time.Time, limit time.Duration
 		*t = ackTracker{since: now, unanswered: acks.Unanswered}
 		return false
 	}
-	failed := t.retried && waited >= limit
+	failed := t.retried && waited >= limit // Use the earlier rounds' value, so that the retry's ACK has had time to arrive.
 	t.retried = t.retried || acks.Unanswered != t.unanswered
 	return failed
 }

@@ -46,7 +46,7 @@ func readUpgrade(s *setup) (ws.Upgrade, []byte, error) {
 	if err != nil {
 		return u, nil, err
 	}
-	if r, ok := errors.AsType[*refusal](s.identify(&u.Forwarded)); ok {
+	if r, ok := errors.AsType[*refusal](s.checkClientAddress(&u.Forwarded)); ok {
 		if r.reason == reason.BadRequest {
 			r.reason = reason.NotWebSocket
 		}
@@ -62,5 +62,5 @@ func (h *mqttHandler) terminateWebSocket(s *setup) {
 	s.client.protocolIndex = terminatedWebSocket
 	h.upgrade = nil
 	h.rewriters.Terminator = ws.NewTerminator()
-	h.first, _ = h.rewriters.Terminator.FromClient(nil, h.first) // ws.ReadConnect has checked these frames.
+	h.endpointConnect, _ = h.rewriters.Terminator.FromClient(nil, h.endpointConnect) // ws.ReadConnect has checked these frames.
 }
