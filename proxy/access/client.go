@@ -26,13 +26,15 @@ func (c *Client) Forwarded() bool { return c.viaForwarder }
 func (c *Client) Named() netip.AddrPort { return c.chain.Client() }
 
 // CommonName returns the identity in the client's verified certificate, which is its common name by default, or "".
-func (c *Client) CommonName() string { return c.peer.header.TLS.CommonName }
+func (c *Client) CommonName() string { return c.peer.connInfo.TLS.CommonName }
 
 // ServerName returns the client's TLS server name (SNI), or "". It also works with TLS passthrough, and behind a load balancer.
-func (c *Client) ServerName() string { return cmp.Or(c.peer.header.TLS.ServerName, c.peer.serverName) }
+func (c *Client) ServerName() string {
+	return cmp.Or(c.peer.connInfo.TLS.ServerName, c.peer.serverName)
+}
 
 // Secure reports whether the peer uses TLS.
-func (c *Client) Secure() bool { return c.peer.header.TLS.Version != "" }
+func (c *Client) Secure() bool { return c.peer.connInfo.TLS.Version != "" }
 
 // Scheme returns https if the peer uses TLS, and otherwise http.
 func (c *Client) Scheme() string {
@@ -52,8 +54,8 @@ func (c *Client) AppendProxyHeader(dst []byte, version byte) []byte {
 func (c *Client) ProxyHeader() proxyheader.Header {
 	p := c.peer
 	p.Detach()
-	p.header.Source = c.Addr()
-	return p.header
+	p.connInfo.Source = c.Addr()
+	return p.connInfo
 }
 
 // ForwardedFor returns X-Forwarded-For for an endpoint: the client, and then the trusted load balancers that its request has passed.

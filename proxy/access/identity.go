@@ -28,7 +28,7 @@ func (c *Client) missingIdentity() error {
 		return fmt.Errorf("%w: %w", ErrNoIdentity, c.peer.identityErr)
 	case c.viaForwarder || c.peer.offloaded:
 		return fmt.Errorf("%w: its load balancer did not report a verified client certificate", ErrNoIdentity)
-	case c.peer.header.TLS.Verified:
+	case c.peer.connInfo.TLS.Verified:
 		return fmt.Errorf("%w: the certificate has no common name", ErrNoIdentity)
 	}
 	return fmt.Errorf("%w: it has sent no certificate", ErrNoIdentity)

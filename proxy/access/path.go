@@ -18,8 +18,8 @@ var (
 // interpretation is one way in which a web server may normalise and decode a request's path. Servers differ in that, so the routes are
 // checked against every interpretation. Otherwise a path such as /public/..;/admin could bypass the route for /admin.
 type interpretation struct {
-	path     string
-	resolved bool // Dot segments were removed, and then repeated slashes.
+	path        string
+	dotsRemoved bool // Dot segments were removed, and then repeated slashes.
 }
 
 // optionalSteps are the normalisations that only some servers apply, in the order in which they apply them. Each returns a path that is
@@ -61,7 +61,7 @@ func interpretationsOf(target string) (usual string, all []interpretation, err e
 			all = append(all, interpretation{path: decode(kept)})
 		}
 		if withoutDots := removeDots(p); withoutDots != p {
-			all = append(all, interpretation{path: decode(withoutDots)}, interpretation{path: decode(mergeSlashes(withoutDots)), resolved: true})
+			all = append(all, interpretation{path: decode(withoutDots)}, interpretation{path: decode(mergeSlashes(withoutDots)), dotsRemoved: true})
 		}
 	}
 	return removeDots(mergeSlashes(decode(raw))), all, nil

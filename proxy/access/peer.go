@@ -15,9 +15,9 @@ type Socket interface {
 // Peer holds what is known about a client before its first request: its address and TLS details. They come from the socket, a load
 // balancer's PROXY header, or the TLS handshake. A Peer may be copied.
 type Peer struct {
-	header     proxyheader.Header // The addresses and TLS details. Destination is unset while socket is set.
+	connInfo   proxyheader.Header // The addresses and TLS details. Destination is unset while socket is set.
 	socket     Socket             // nil after Detach, or once a PROXY header has given the addresses
-	offloaded  bool               // header.TLS comes from a load balancer
+	offloaded  bool               // connInfo.TLS comes from a load balancer
 	serverName string             // the SNI, with TLS passthrough
 
 	identityErr error // why its verified certificate has no identity; nil if it has one, or if there is no certificate
@@ -25,11 +25,11 @@ type Peer struct {
 
 // NewPeer returns the peer of a socket.
 func NewPeer(s Socket) Peer {
-	return Peer{header: proxyheader.Header{Source: unmap(s.Peer())}, socket: s}
+	return Peer{connInfo: proxyheader.Header{Source: unmap(s.Peer())}, socket: s}
 }
 
 // Addr returns the address in the PROXY header, or else that of the socket's peer.
-func (p *Peer) Addr() netip.AddrPort { return p.header.Source }
+func (p *Peer) Addr() netip.AddrPort { return p.connInfo.Source }
 
 // Offloaded reports whether a load balancer has described the TLS connection in its PROXY header.
 func (p *Peer) Offloaded() bool { return p.offloaded }
@@ -46,14 +46,14 @@ func (p *Peer) UseHeader(h proxyheader.Header, terminatesTLS bool) {
 	if !p.offloaded {
 		h.TLS = proxyheader.TLS{}
 	}
-	p.header, p.socket = h, nil
+	p.connInfo, p.socket = h, nil
 }
 
 // UseTLS adds the result of mqedge's TLS handshake. It does nothing if a load balancer has terminated the client's TLS, because the
 // handshake was then the load balancer's. identityErr says why a verified certificate has no identity, and may be nil.
 func (p *Peer) UseTLS(t proxyheader.TLS, identityErr error) {
 	if !p.offloaded {
-		p.header.TLS, p.identityErr = t, identityErr
+		p.connInfo.TLS, p.identityErr = t, identityErr
 	}
 }
 
@@ -64,8 +64,16 @@ func (p *Peer) UseServerName(name string) { p.serverName = name }
 // [NewPeer] does not look that address up, because it takes a system call.
 func (p *Peer) Detach() {
 	if p.socket != nil {
-		p.header.Destination, p.socket = unmap(p.socket.Local()), nil
+		p.connInfo.Destination, p.socket = unmap(p.socket.Local()), nil
 	}
+}
+
+// localAddr returns the address that the client has connected to.
+func (p *Peer) localAddr() netip.AddrPort {
+	if p.socket != nil {
+		return unmap(p.socket.Local())
+	}
+	return p.connInfo.Destination
 }
 
 func unmap(ap netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port()) }
@@ -79,9 +87,9 @@ type SavedPeer struct {
 }
 
 // Save returns the peer, which must be detached.
-func (p *Peer) Save() SavedPeer { return SavedPeer{p.header, p.offloaded, p.serverName} }
+func (p *Peer) Save() SavedPeer { return SavedPeer{p.connInfo, p.offloaded, p.serverName} }
 
 // Restore returns the peer that was saved.
 func (s SavedPeer) Restore() Peer {
-	return Peer{header: s.Header, offloaded: s.Offloaded, serverName: s.ServerName}
+	return Peer{connInfo: s.Header, offloaded: s.Offloaded, serverName: s.ServerName}
 }

@@ -8,7 +8,7 @@ import (
 
 func TestAPeerIsTheSameAfterAHandover(t *testing.T) {
 	offloaded, passedThrough := NewPeer(socket(balancer)), NewPeer(socket(outsider))
-	described := peerAt(outsider, "device").header.TLS
+	described := peerAt(outsider, "device").connInfo.TLS
 	offloaded.UseHeader(proxyheader.Header{Source: socket(outsider).Peer(), Destination: socket("").Local(), TLS: described}, false)
 	passedThrough.UseServerName("edge.example")
 	for name, peer := range map[string]*Peer{"TLS ends here": peerAt(outsider, "device"), "offloaded": &offloaded, "passed through": &passedThrough} {

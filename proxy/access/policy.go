@@ -24,10 +24,10 @@ var (
 // Policy has the access rules of a listener. It must not be changed once it is in use, although the list files behind its conditions may
 // change. U is the caller's type for an upstream.
 type Policy[U any] struct {
-	// Trust are the peers that must send a PROXY header; a header from any other peer is refused. Nil means that no header is
+	// Trust lists the peers that must send a PROXY header; a header from any other peer is refused. Nil means that no header is
 	// expected, and a TCP stream is then not checked for one.
 	Trust []netip.Prefix
-	// TrustForwarded are the load balancers whose requests name the client in X-Forwarded-For or Forwarded.
+	// TrustForwarded lists the load balancers whose requests name the client in X-Forwarded-For or Forwarded.
 	TrustForwarded []netip.Prefix
 
 	Allow, Deny route.Condition[netip.Addr] // addresses of clients; Deny takes precedence. A nil Allow means all, a nil Deny none
@@ -60,9 +60,10 @@ type Request struct {
 	ClientID, Username string
 
 	// BeforeConnect asks for a prediction of the route, because the client's CONNECT has not arrived yet. Such a decision must not be used
-	// to admit the client. The unknown client id and user name count as empty. With AnyName, they instead match every route that does not
-	// refuse clients.
-	BeforeConnect, AnyName bool
+	// to admit the client. The unknown client id and user name count as empty.
+	BeforeConnect bool
+	// AnyName makes that prediction optimistic: conditions on the client id and user name count as met, except on routes that refuse.
+	AnyName bool
 }
 
 // Decision is the result of [Policy.Decide].
@@ -70,13 +71,13 @@ type Decision[U any] struct {
 	Client     Client
 	Choice     *Choice[U] // the matching route; nil without routes, or if the client was refused before routing
 	Host, Path string     // as passed to the routes; "" if no route has a condition on them
-	Outgoing   Outgoing
+	Outgoing   Outgoing   // how to change the request before forwarding it
 	upstream   *U
-	position   int // the index of the route that matches the usual [interpretation] of the path
+	usualIndex int // the index of the route for the normalised path; see [interpretation]
 }
 
 // Precedes reports whether the route of d comes before the route of other. Both decisions must be from one policy, and have a route.
-func (d *Decision[U]) Precedes(other *Decision[U]) bool { return d.position < other.position }
+func (d *Decision[U]) Precedes(other *Decision[U]) bool { return d.usualIndex < other.usualIndex }
 
 // Upstream returns where the client goes. It is nil if the client is refused or redirected.
 func (d *Decision[U]) Upstream() *U { return d.upstream }
@@ -127,16 +128,16 @@ func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, er
 	c.peer = *peer
 	if fields != nil && p.Forwards(peer) {
 		c = clientBehind(peer)
-		if c.chain, err = fields.Chain(p.trusts); err != nil {
+		if c.chain, err = fields.Chain(p.isTrustedForwarder); err != nil {
 			return c, fmt.Errorf("%w: %w", ErrBadRequest, err)
 		}
 	}
 	return c, p.checkAddress(c.Addr().Addr())
 }
 
-// Upholds reports whether the caller may reuse an earlier decision that admitted a request of the peer. List files and blocks change
-// without a reload, so Upholds checks the peer's address again. It always returns false if there are routes or the peer is a load balancer,
-// because the decision then depends on more than that address.
+// Upholds reports whether an earlier decision to admit the peer may be reused. It checks the peer's address again, because list files and
+// blocks change without a reload. It returns false if there are routes or the peer is in TrustForwarded, because the decision then depends
+// on more than that address.
 func (p *Policy[U]) Upholds(peer *Peer) bool {
 	if p.Routes != nil || p.Forwards(peer) {
 		return false
@@ -159,7 +160,7 @@ func (p *Policy[U]) checkAddress(client netip.Addr) error {
 // the load balancer's and says nothing about the client.
 func clientBehind(balancer *Peer) Client {
 	c := Client{peer: *balancer, viaForwarder: true}
-	c.peer.header.TLS.CommonName, c.peer.header.TLS.Verified = "", false
+	c.peer.connInfo.TLS.CommonName, c.peer.connInfo.TLS.Verified = "", false
 	c.peer.identityErr = nil
 	return c
 }
@@ -191,14 +192,14 @@ func (p *Policy[U]) Reachable(peer *Peer, protocol string, anyClient bool) []*U 
 func (p *Policy[U]) SendsHeader(peer netip.Addr) bool { return contains(p.Trust, peer) }
 
 // Forwards reports whether the peer is a load balancer whose requests name their clients.
-func (p *Policy[U]) Forwards(peer *Peer) bool { return p.trusts(peer.Addr().Addr()) }
+func (p *Policy[U]) Forwards(peer *Peer) bool { return p.isTrustedForwarder(peer.Addr().Addr()) }
 
 // Allows applies allow and deny.
 func (p *Policy[U]) Allows(client netip.Addr) bool {
 	return (p.Deny == nil || !p.Deny.Match(client)) && (p.Allow == nil || p.Allow.Match(client))
 }
 
-// Bans reports whether an operator has blocked a client. Pass empty values for what is unknown.
+// Bans calls [Policy].Blocked, if that is set.
 func (p *Policy[U]) Bans(clientID, username string, address netip.Addr) bool {
 	return p.Blocked != nil && p.Blocked(clientID, username, address)
 }
@@ -208,7 +209,7 @@ func (p *Policy[U]) Limits(client netip.Addr) bool {
 	return p.Unlimited == nil || !p.Unlimited.Match(client)
 }
 
-func (p *Policy[U]) trusts(a netip.Addr) bool { return contains(p.TrustForwarded, a) }
+func (p *Policy[U]) isTrustedForwarder(a netip.Addr) bool { return contains(p.TrustForwarded, a) }
 
 func contains(prefixes []netip.Prefix, a netip.Addr) bool {
 	a = a.WithZone("") // prefixes have no zone

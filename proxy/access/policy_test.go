@@ -104,7 +104,7 @@ func TestTheCertificateOfABalancerNeverStandsForAClient(t *testing.T) {
 		t.Errorf("a client with its own certificate: %s", got)
 	}
 	offloaded := NewPeer(socket("192.0.2.200"))
-	described := peerAt(balancer, "balancer").header.TLS
+	described := peerAt(balancer, "balancer").connInfo.TLS
 	offloaded.UseHeader(proxyheader.Header{Source: socket(balancer).Peer(), Destination: socket("").Local(), TLS: described}, false)
 	for _, peer := range []*Peer{peerAt(balancer, "balancer"), &offloaded} {
 		for _, fields := range []*forwarded.Fields{forwardedFor(outsider), forwardedFor("unknown"), forwardedFor()} {

@@ -26,7 +26,7 @@ type Rewrite struct {
 type Outgoing struct {
 	Edits  forwarded.Edits
 	Target string // the new path and query; "" = unchanged
-	// AddSlash is where to redirect the client, or "". For example, a route that strips /emqx redirects /emqx to /emqx/. Otherwise a
+	// AddSlash is the URL of a redirect that adds a slash, or "". A route that strips /emqx redirects /emqx to /emqx/. Otherwise a
 	// browser would resolve relative links outside the route.
 	AddSlash string
 
@@ -54,7 +54,7 @@ func (w *Rewrite) changePath(target string) (Outgoing, error) {
 	}
 	path, _, _ := strings.Cut(target, "?")
 	query := target[len(path):]
-	rest, matched := path, !strips // rest is the path after stripping.
+	rest, matched := path, false // rest is the path after stripping.
 	exact := w.StripExact != nil && w.StripExact.Match(decode(path))
 	if exact {
 		rest, matched = "", true
@@ -68,11 +68,11 @@ func (w *Rewrite) changePath(target string) (Outgoing, error) {
 	if rest != "" {
 		rest = "/" + strings.TrimLeft(rest, "/")
 	}
-	if !matched || leavesRoot(rest) {
+	if strips && !matched || leavesRoot(rest) {
 		return Outgoing{}, errCannotRewrite
 	}
-	endpointRootHasSlash := w.AddPath == "" || w.AddPath != o.added // AddPath is empty, or ends with a slash.
-	if rest == "" && endpointRootHasSlash {
+	needsTrailingSlash := w.AddPath == "" || strings.HasSuffix(w.AddPath, "/")
+	if rest == "" && needsTrailingSlash {
 		rest = "/"
 		if !exact {
 			o.AddSlash = path + "/" + query
@@ -95,11 +95,11 @@ func cutSegments(path, prefix string) (rest string, ok bool) {
 	return path[end:], decode(path[:end]) == prefix
 }
 
-// leavesRoot reports whether any known server could read "." or ".." segments, or a leading //host, in a stripped path. The routes have
+// leavesRoot reports whether any known web server could read "." or ".." segments, or a leading //host, in a stripped path. The routes have
 // checked only the path with its prefix, so such a request could reach a path that they do not allow.
 func leavesRoot(path string) bool {
 	_, all, err := interpretationsOf(path)
-	return err != nil || slices.ContainsFunc(all, func(r interpretation) bool { return r.resolved || strings.HasPrefix(r.path, "//") })
+	return err != nil || slices.ContainsFunc(all, func(r interpretation) bool { return r.dotsRemoved || strings.HasPrefix(r.path, "//") })
 }
 
 // Location undoes the route's path change in a response's Location header. public is the host that the client has asked for. internal lists
@@ -122,8 +122,9 @@ func (o *Outgoing) Location(location, public string, internal ...string) string 
 		rest = "/" + strings.TrimPrefix(rest, "/")
 	}
 	if after, ok := cutPath(rest, o.added); ok && strings.HasPrefix(rest, "/") {
-		// Put the stripped prefix back, unless the application knows its public prefix and has included it.
-		if _, hasPrefix := cutPath(rest, o.stripped); !hasPrefix || o.stripped == "" || o.added != "" {
+		// If the route only strips a prefix, the application may know that prefix and have included it. Do not add it twice.
+		onlyStrips := o.stripped != "" && o.added == ""
+		if _, hasPrefix := cutPath(rest, o.stripped); !onlyStrips || !hasPrefix {
 			rest = o.stripped + after
 		}
 		// A browser would read // or /\ as the start of a host name.
@@ -163,11 +164,9 @@ func (c *Client) variable(v forwarded.Variable, r *Request) string {
 			return strconv.Itoa(int(port))
 		}
 	case forwarded.ServerAddr:
-		peer.Detach()
-		return peer.header.Destination.Addr().WithZone("").String()
+		return peer.localAddr().Addr().WithZone("").String()
 	case forwarded.ServerPort:
-		peer.Detach()
-		return strconv.Itoa(int(peer.header.Destination.Port()))
+		return strconv.Itoa(int(peer.localAddr().Port()))
 	case forwarded.Scheme:
 		return c.Scheme()
 	case forwarded.Host:
@@ -185,11 +184,11 @@ func (c *Client) variable(v forwarded.Variable, r *Request) string {
 	case forwarded.TLSServerName:
 		return c.ServerName()
 	case forwarded.TLSVersion:
-		return peer.header.TLS.Version
+		return peer.connInfo.TLS.Version
 	case forwarded.TLSCipher:
-		return peer.header.TLS.Cipher
+		return peer.connInfo.TLS.Cipher
 	case forwarded.TLSVerified:
-		if peer.header.TLS.Verified {
+		if peer.connInfo.TLS.Verified {
 			return "SUCCESS"
 		}
 		return "NONE"

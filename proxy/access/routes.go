@@ -7,7 +7,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// Routes are the routes of a listener, which decide where each client goes. U is the caller's type for an upstream.
+// Routes decide where each client of a listener goes. A route is a rule in Table (the conditions) with its [Choice] (the action). U is the
+// caller's type for an upstream.
 type Routes[U any] struct {
 	Table *route.Table
 	// Choices has one entry for each rule of Table, in the same order, and a last entry for clients that match no rule.
@@ -38,14 +39,17 @@ func (r *Routes[U]) WithShares(shares []route.Share) *Routes[U] {
 }
 
 // ChoiceOf returns the route that a connected client would get now. c must have the host and the path from the client's [Decision].
-func (r *Routes[U]) ChoiceOf(c *route.Client) *Choice[U] { return &r.Choices[r.find(c, false)] }
+func (r *Routes[U]) ChoiceOf(c *route.Client) *Choice[U] { return &r.Choices[r.find(c)] }
 
-// find returns the index into Choices for a client. With anyName, its client id and user name match every rule that does not refuse.
-func (r *Routes[U]) find(c *route.Client, anyName bool) int {
-	if anyName {
+// find returns the index into Choices for a client.
+func (r *Routes[U]) find(c *route.Client) int { return r.index(r.Table.Find(c)) }
+
+// findForRequest is like find, but can also predict the route before CONNECT has arrived; see [Request].AnyName.
+func (r *Routes[U]) findForRequest(c *route.Client, request *Request) int {
+	if request.AnyName {
 		return r.index(r.Table.FindAnyName(c, func(i int) bool { return !r.Choices[i].refuses() }))
 	}
-	return r.index(r.Table.Find(c))
+	return r.find(c)
 }
 
 // index returns the index into Choices for a result of [route.Table.Find].
@@ -65,8 +69,8 @@ func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
 		}
 	}
 	if !r.Table.ReadsPaths() || request.Target == "" {
-		d.position = r.find(&c, request.AnyName)
-		d.Choice, d.Host = &r.Choices[d.position], c.Host
+		d.usualIndex = r.findForRequest(&c, request)
+		d.Choice, d.Host = &r.Choices[d.usualIndex], c.Host
 		return nil
 	}
 	usual, others, err := interpretationsOf(request.Target)
@@ -76,17 +80,18 @@ func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
 	d.Host, d.Path = c.Host, usual
 	find := func(path string) int {
 		c.Path = path
-		return r.find(&c, request.AnyName)
+		return r.findForRequest(&c, request)
 	}
-	d.position = find(usual)
-	d.Choice, err = r.findPath(find, d.position, usual, others)
+	d.usualIndex = find(usual)
+	d.Choice, err = r.findPath(find, d.usualIndex, usual, others)
 	return err
 }
 
 // findPath returns the route for a path. Web servers interpret paths differently: some read /public/..;/admin as /admin. The endpoint gets
 // the path unchanged, so every [interpretation] is checked. The route of the usual one, at usualIndex, is only the default:
 //   - If another interpretation is refused or redirected, so is the request.
-//   - If another interpretation gets a different upstream or rewrite, the path may be refused as ambiguous.
+//   - If another interpretation gets a different upstream or rewrite, the path is refused as ambiguous, provided that the request
+//     would bypass an earlier route, or that its dot segments lead to the other route.
 func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual string, others []interpretation) (_ *Choice[U], err error) {
 	chosen := &r.Choices[usualIndex]
 	if chosen.refuses() {
@@ -112,7 +117,8 @@ func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual s
 			chosen, err = choice, nil
 		case chosen.Upstream != "":
 			differs := choice.Upstream != chosen.Upstream || choice.Rewrite != chosen.Rewrite
-			if differs && (other.resolved || i < usualIndex) { // A later route counts only if removing dot segments leads there.
+			bypassesEarlierRoute := i < usualIndex
+			if differs && (bypassesEarlierRoute || other.dotsRemoved) {
 				err = errPath
 			}
 		}

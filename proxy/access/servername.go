@@ -7,16 +7,15 @@ func (p *Policy[U]) LacksServerName(peer *Peer, r *Request) bool {
 		return false
 	}
 	d, _ := p.Decide(peer, r)
-	// d.position is the route that matches the usual reading of the path. d.Choice differs if the client was refused before routing,
-	// or if another reading of the path has led to a refusal or a redirect. A server name might not help in those cases.
-	gotUsualRoute := d.Choice == &p.Routes.Choices[d.position]
-	if !gotUsualRoute || d.Client.ServerName() != "" {
+	// A server name might not help if the client was refused before routing, or if an ambiguous URL path has overridden its route.
+	matchedRoute := &p.Routes.Choices[d.usualIndex]
+	if d.Choice != matchedRoute || d.Client.ServerName() != "" {
 		return false
 	}
 	c := d.Client.routeClient(r)
 	c.Host, c.Path = d.Host, d.Path
-	for rule := range d.position { // The first matching route wins, so only earlier routes matter.
-		if p.Routes.Choices[rule].Upstream != "" && p.Routes.Table.MeetsAllButServerName(rule, &c) {
+	for i := range d.usualIndex { // The first matching route wins, so only earlier routes matter.
+		if p.Routes.Choices[i].Upstream != "" && p.Routes.Table.MeetsAllButServerName(i, &c) {
 			return true
 		}
 	}

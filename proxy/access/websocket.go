@@ -13,7 +13,7 @@ const mqttPath = "/mqtt"
 //
 // A result of true does not admit the client. The routes still decide in their order, and may refuse the client.
 func (p *Policy[U]) servesPath(c *Client, r *Request) bool {
-	// The check waits for CONNECT, because the route that names the path may also depend on the client id.
+	// A route may depend on the client id. So a prediction before CONNECT passes, and the decision after CONNECT checks the path.
 	if !p.TerminateWebSocket || r.Protocol != "mqtt_ws" || r.BeforeConnect {
 		return true
 	}
@@ -32,13 +32,14 @@ func (p *Policy[U]) servesPath(c *Client, r *Request) bool {
 func (r *Routes[U]) hasRouteForPath(client *Client, request *Request) bool {
 	atOwnPath := client.routeClient(request)
 	atOwnPath.Host, _ = hostOf(request.Host)                 // An ambiguous host is empty, and matches no condition.
-	atOwnPath.Path, _, _ = interpretationsOf(request.Target) // The same holds for an ambiguous path.
+	atOwnPath.Path, _, _ = interpretationsOf(request.Target) // The normalised path, or likewise empty.
 	atMQTT := atOwnPath
 	atMQTT.Path = mqttPath
-	refusedAtMQTT := r.Choices[r.find(&atMQTT, false)].refuses()
-	for rule := range len(r.Choices) - 1 { // The last choice is for clients that match no rule.
-		namesPath := r.Choices[rule].Upstream != "" && r.Table.MeetsByPath(rule, &atOwnPath)
-		bypassesRefusal := refusedAtMQTT && r.Table.MeetsByPath(rule, &atMQTT)
+	refusedAtMQTT := r.Choices[r.find(&atMQTT)].refuses()
+	for i := range len(r.Choices) - 1 { // Choices has one entry for each route, and then the default.
+		// MeetsByPath is true if the route has a path condition, and the client meets all its conditions.
+		namesPath := r.Choices[i].Upstream != "" && r.Table.MeetsByPath(i, &atOwnPath)
+		bypassesRefusal := refusedAtMQTT && r.Table.MeetsByPath(i, &atMQTT)
 		if namesPath && !bypassesRefusal {
 			return true
 		}
