@@ -151,7 +151,7 @@ func (l *Log) Written() uint64 {
 	return l.written.Load()
 }
 
-// Lost returns how many lines were lost.
+// Lost returns how many lines were dropped, for example because the buffer was full.
 func (l *Log) Lost() uint64 {
 	if l == nil {
 		return 0

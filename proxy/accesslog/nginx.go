@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// templateVariables are further variables of nginx's stream modules. JSON lines do not have them.
+// templateVariables are variables of nginx's stream modules that only templates can use. JSON lines do not have them.
 var templateVariables = [...]variable{
 	{name: "connection", text: func(dst []byte, r *Record) []byte { return strconv.AppendUint(dst, r.ID, 10) }},
 	{name: "hostname", text: func(dst []byte, _ *Record) []byte { return append(dst, hostname()...) }},
@@ -74,7 +74,7 @@ func detailText(name string, needs Need, field func(*Details) string) variable {
 // client, and otherTime for the others. 0 is printed as "-", as for the endpoints after a live move.
 func upstreamTime(name string, otherTime func(*Attempt) time.Duration, servedTime func(*Record) time.Duration) variable {
 	return detail(name, NeedUpstreamTimes, func(dst []byte, r *Record) []byte {
-		if r.Details.UpstreamAfter == 0 {
+		if timesUnknown := r.Details.UpstreamAfter == 0; timesUnknown {
 			return dst
 		}
 		firstServed := slices.IndexFunc(r.Attempts, func(a Attempt) bool { return !a.Failed })

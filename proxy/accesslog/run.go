@@ -12,7 +12,7 @@ var errSlow = errors.New("lines are produced faster than they can be written")
 // Run writes lines until ctx ends. Then it writes the rest within two seconds, closes the file and returns. Call it only once. If a write
 // cannot be interrupted, because standard output is a pipe whose reader is stuck, the writer's goroutine outlives Run until the write ends.
 func (l *Log) Run(ctx context.Context) {
-	if l == nil {
+	if l == nil { // There is no access log.
 		<-ctx.Done()
 		return
 	}
@@ -56,7 +56,8 @@ func (l *Log) report(reported uint64) uint64 {
 		return reported
 	}
 	if cause == nil {
-		cause = l.overflowErr.Set(errSlow)
+		cause = errSlow
+		l.overflowErr.Set(errSlow) // For [Log.Problem].
 	} else {
 		l.overflowErr.Set(nil)
 	}

@@ -16,7 +16,7 @@ type variable struct {
 	name   string
 	text   appender // as nginx prints it
 	number appender // prints the value as a JSON number; if it is nil, JSON gets text as a string
-	needs  Need
+	needs  Need     // which Record.Details it prints
 }
 
 // mainVariables are the fields of a JSON line, in order. Templates can also use [templateVariables].
@@ -165,7 +165,7 @@ func appendKeepalive(dst []byte, r *Record) []byte {
 }
 
 func appendConnackCode(dst []byte, r *Record) []byte {
-	if r.ConnackCode < 0 {
+	if noConnack := r.ConnackCode < 0; noConnack {
 		return dst
 	}
 	return strconv.AppendInt(dst, int64(r.ConnackCode), 10)
