@@ -2,46 +2,44 @@ package budget
 
 import "time"
 
-// This file decides whether a listening socket may accept another connection. If the budget is full, connections normally wait in the
-// kernel's queue. There are exceptions for EMQX's hook calls (gRPC) and for health checks.
+// This file decides whether a listening socket may accept another connection. The budget is exhausted if the connection does not fit into
+// the free memory and files, which [Budget.Update] measures regularly. Connections then wait in the kernel's queue, with two exceptions:
+//
+//   - EMQX's hook calls (gRPC) may use a reserve; see [Budget.ReserveForHooks].
+//   - If the exhaustion lasts (a shortage), a listener with health checks accepts and refuses clients, to reach the checks behind them.
 
 // ConnectionMemory is the maximum memory that a connection needs until it is relayed, including both of its sockets. 34 KiB of that are
 // free again after the TLS handshake.
 const ConnectionMemory = 48 << 10
 
-// Clients says who connects to a listening socket. That decides how much its connections may use of the reserve, the memory and files that
-// are kept free for EMQX's hook calls; see [Budget.ReserveForHooks].
+// filesPerClient counts the client's socket and the socket to its endpoint.
+const filesPerClient = 2
+
+// Clients is the kind of a listener, according to who connects to it.
 type Clients uint8
 
 const (
-	// NoHooks are ordinary clients. They never get the reserve.
+	// NoHooks is a listener for ordinary clients. It gets none of the reserve.
 	NoHooks Clients = iota
-	// Calls are gRPC connections that are not known to be for hooks. They get a quarter of the reserve.
+	// Calls is a listener for gRPC that is not known to serve hooks. It gets a quarter of the reserve.
 	Calls
-	// SomeHooks may be gRPC or any other protocol. If nothing else is free, they get 3/4 of the reserve until their protocol is known.
+	// SomeHooks is a listener for gRPC and other protocols. If nothing else is free, it gets 3/4 of the reserve, with [OnlyIfHook].
 	SomeHooks
-	// OnlyHooks are gRPC connections to a listener that serves hooks. They get the whole reserve.
+	// OnlyHooks is a gRPC listener that serves hooks. It gets the whole reserve.
 	OnlyHooks
-	// SomeChecks are like NoHooks, but may be health checks of a load balancer. In a shortage they get [OnlyToAnswer].
+	// SomeChecks is like NoHooks, but also serves health checks. In a shortage it gets [OnlyToAnswer].
 	SomeChecks
 )
 
-const (
-	// A shortage begins when the budget has been full for minShortage. To reach the health checks in the kernel's queue, mqedge then accepts
-	// and refuses the clients ahead of them. The delay keeps a burst of handshakes, or uncollected garbage, from causing such refusals.
-	minShortage = 500 * time.Millisecond
-	// These limit the connections with [OnlyToAnswer]; see answeringLimit. Package edge/limits keeps enough spare files for them.
-	answeringDivisor           = 64
-	minAnswering, maxAnswering = 8, 64
-)
+// minShortage is how long the budget must be exhausted before a shortage begins. It outlasts a burst of handshakes, or uncollected garbage.
+const minShortage = 500 * time.Millisecond
 
-// cost returns what a new connection is charged. It needs a second file for its endpoint, except with gRPC, whose clients share the
-// connections to the endpoints.
+// cost returns what a new connection is charged. gRPC clients need only one file, because they share the connections to endpoints.
 func (c Clients) cost() Amount {
 	if c == Calls || c == OnlyHooks {
 		return Amount{ConnectionMemory, 1}
 	}
-	return Amount{ConnectionMemory, 2}
+	return Amount{ConnectionMemory, filesPerClient}
 }
 
 // Admission is whether a connection may be accepted.
@@ -71,7 +69,7 @@ func (b *Budget) Admit(c Clients, w Waiter) Admission {
 	defer b.mu.Unlock()
 	a := b.admission(c)
 	if a == Wait {
-		b.waitingFor[w] = c
+		b.waiters[w] = c
 		b.requestMeasurement()
 	}
 	return a
@@ -81,28 +79,28 @@ func (b *Budget) Admit(c Clients, w Waiter) Admission {
 func (b *Budget) Forget(w Waiter) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.waitingFor, w)
+	delete(b.waiters, w)
 }
 
-// Accepted charges the estimated cost of a new connection. The next measurement of the process's real usage replaces the estimate.
+// Accepted charges the estimated cost of a new connection. The next measurement replaces it.
 func (b *Budget) Accepted(c Clients) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.accepted = b.accepted.plus(c.cost())
-	b.requestIfStale()
+	b.untilMeasured = b.untilMeasured.plus(c.cost())
+	b.requestMeasurementIfStale()
 }
 
 // Answering is called instead of Accepted for a connection with [OnlyToAnswer].
 func (b *Budget) Answering() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.answering++
+	b.acceptedToRefuse++
 }
 
 // Answered is called when a connection with [OnlyToAnswer] is closed.
 func (b *Budget) Answered() {
 	b.mu.Lock()
-	b.answering--
+	b.acceptedToRefuse--
 	woken := b.takeWaiters()
 	b.mu.Unlock()
 	for _, w := range woken {
@@ -110,28 +108,32 @@ func (b *Budget) Answered() {
 	}
 }
 
-// noteShortage updates fullSince and inShortage after each measurement. It ignores the connections with OnlyToAnswer, which would otherwise
+// noteShortage updates exhaustedSince and inShortage after each measurement. It ignores the connections with OnlyToAnswer, which would
 // prolong the shortage.
 func (b *Budget) noteShortage(now time.Time) {
 	cost := NoHooks.cost()
-	fits := b.freeForClients().plus(Amount{b.answering * cost.Memory, b.answering * cost.Files}).covers(cost)
+	fits := b.freeForClients().plus(Amount{b.acceptedToRefuse * cost.Memory, b.acceptedToRefuse * cost.Files}).covers(cost)
 	switch {
 	case fits:
-		b.fullSince = time.Time{}
-	case b.fullSince.IsZero():
-		b.fullSince = now
+		b.exhaustedSince = time.Time{}
+	case b.exhaustedSince.IsZero():
+		b.exhaustedSince = now
 	}
-	b.inShortage = !fits && now.Sub(b.fullSince) >= minShortage
+	b.inShortage = !fits && now.Sub(b.exhaustedSince) >= minShortage
 }
 
-// answeringLimit returns how many connections may have OnlyToAnswer.
-func (b *Budget) answeringLimit() int64 {
+const minRefusalSlots, maxRefusalSlots = 8, 64
+
+// refusalSlots limits the connections with OnlyToAnswer. Package edge/limits keeps enough spare files for them.
+func (b *Budget) refusalSlots() int64 {
 	limit := b.measured.Limit
-	return min(max(min(limit.Files, limit.Memory/ConnectionMemory)/answeringDivisor, minAnswering), maxAnswering)
+	const divisor = 64
+	capacity := min(limit.Files, limit.Memory/ConnectionMemory)
+	return min(max(capacity/divisor, minRefusalSlots), maxRefusalSlots)
 }
 
-// AddStarting changes the number of connections that are being set up. Update subtracts their full cost from the measured free amount,
-// because they may still need it.
+// AddStarting changes the number of connections that are being set up. [Budget.Update] counts their full cost as used, because they may
+// still need it.
 func (b *Budget) AddStarting(n int) { b.starting.Add(int64(n)) }
 
 // Starting returns how many connections are being set up; most of them are in a handshake.
@@ -151,8 +153,7 @@ func (b *Budget) Ample() bool {
 	return b.freeForClients().covers(b.measured.Limit.quarters(1))
 }
 
-// Full reports whether a new client would not fit even if no connection were being set up. Unlike Exhausted, it ignores a mere burst of
-// handshakes.
+// Full reports whether the budget would be exhausted even without the connections that are being set up. It ignores a burst of handshakes.
 func (b *Budget) Full() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -166,7 +167,7 @@ func (b *Budget) full() bool {
 
 // admission applies the rules that the values of [Clients] describe. b.mu is held.
 func (b *Budget) admission(c Clients) Admission {
-	free, cost := b.free(Connection), c.cost()
+	free, cost := b.free(Connection), c.cost() // Unlike freeForClients, this includes the headroom for reloads.
 	switch {
 	case b.freeForClients().covers(cost),
 		c == Calls && free.plus(b.reserve().quarters(1)).covers(cost),
@@ -174,7 +175,7 @@ func (b *Budget) admission(c Clients) Admission {
 		return Admitted
 	case c == SomeHooks && b.full() && free.plus(b.reserve().quarters(3)).covers(cost):
 		return OnlyIfHook
-	case c == SomeChecks && b.inShortage && b.answering < b.answeringLimit():
+	case c == SomeChecks && b.inShortage && b.acceptedToRefuse < b.refusalSlots():
 		return OnlyToAnswer
 	}
 	return Wait
@@ -182,10 +183,10 @@ func (b *Budget) admission(c Clients) Admission {
 
 // takeWaiters removes and returns the waiters that may accept.
 func (b *Budget) takeWaiters() (woken []Waiter) {
-	for w, c := range b.waitingFor {
+	for w, c := range b.waiters {
 		if b.admission(c) != Wait {
 			woken = append(woken, w)
-			delete(b.waitingFor, w)
+			delete(b.waiters, w)
 		}
 	}
 	return woken

@@ -30,7 +30,7 @@ func TestALastingShortageAdmitsAFewConnectionsForHealthChecks(t *testing.T) {
 		for ; n < 100 && b.Admit(SomeChecks, w) == OnlyToAnswer; n++ {
 			b.Answering()
 		}
-		if b.Answered(); n != minAnswering || w.woken != 2 {
+		if b.Answered(); n != minRefusalSlots || w.woken != 2 {
 			t.Fatalf("%d were admitted, and the waiter was woken %d times", n, w.woken)
 		}
 		if measure(-2); b.Admit(SomeChecks, w) != Wait {

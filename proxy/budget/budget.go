@@ -12,10 +12,10 @@ import (
 // Unlimited is the amount of a resource that has no limit. Sums of a few of them do not overflow.
 const Unlimited = 1 << 56
 
-// Each [Use] may hold only a share of what is free. Take may fill four quarters of that share, and TakeSpare three.
-const wholeShare, spareShare = 4, 3
+// Each [Use] may hold only a share of what is free. These are parts of that share, in quarters.
+const wholeShare, threeQuartersOfShare = 4, 3
 
-// ErrUsedUp is the error of work that was refused because it did not fit into the budget.
+// ErrUsedUp is the error of work that did not fit into the budget. An edge is an instance of mqedge.
 var ErrUsedUp = errors.New("the budget for memory and open files is used up; raise the limits of the process, or spread the load over more edges")
 
 // Measurement is the state of the process at one moment.
@@ -32,26 +32,26 @@ type Measurement struct {
 // Budget keeps a process from running out of memory or open files. Callers charge their expected cost before they allocate. What is left
 // is what the latest [Measurement] found free, minus the charges since. Its methods may be called concurrently.
 type Budget struct {
-	wanted   chan struct{}
-	starting atomic.Int64 // connections that are being set up
-	setAside atomic.Int64 // bytes; see SetAside
-	refused  [Uses]atomic.Uint64
+	measurementWanted chan struct{}
+	starting          atomic.Int64 // connections that are being set up
+	setAside          atomic.Int64 // bytes; see SetAside
+	refused           [Uses]atomic.Uint64
 
 	mu                 sync.Mutex
-	measured           Measurement  // the latest; Free excludes the cost of starting connections
-	held               [Uses]Amount // the current charges
-	total              Amount       // the sum of held
-	totalAtMeasurement Amount       // total when the measurement began
-	accepted           Amount       // charges since the measurement that are never released, as for new connections
-	written            int64        // bytes written to sockets since the measurement
-	fullSince          time.Time    // when a measurement first found that no connection fits; zero if one does
-	inShortage         bool         // no connection has fitted for minShortage
-	answering          int64        // connections accepted only to be refused
-	expected           int64        // connections that the previous process has not handed over yet
-	hookUsers          int          // callers of ReserveForHooks
-	waitingFor         map[Waiter]Clients
-	queue              []*queued     // requests waiting in Await
-	caches             map[Cache]int // how many charges each cache holds
+	measured           Measurement        // the latest; Free excludes the cost of starting connections
+	held               [Uses]Amount       // the current charges
+	total              Amount             // the sum of held
+	totalAtMeasurement Amount             // total when the measurement began
+	untilMeasured      Amount             // charges, such as for new connections, that the next measurement replaces
+	written            int64              // bytes written to sockets since the measurement
+	exhaustedSince     time.Time          // when a measurement first found that no connection fits; zero if one does
+	inShortage         bool               // no connection has fitted for minShortage
+	acceptedToRefuse   int64              // open connections with OnlyToAnswer
+	expected           int64              // connections that the previous process has not handed over yet
+	hookUsers          int                // callers of ReserveForHooks
+	waiters            map[Waiter]Clients // listeners waiting to accept
+	queue              []*queued          // requests waiting in Await
+	caches             map[Cache]int      // how many charges each cache holds
 
 	configurationMemory, largestFileMemory int64 // see KeepForChanges
 }
@@ -60,8 +60,8 @@ type Budget struct {
 func New() *Budget {
 	all := Amount{Unlimited, Unlimited}
 	return &Budget{
-		wanted: make(chan struct{}, 1), measured: Measurement{Limit: all, Free: all},
-		waitingFor: make(map[Waiter]Clients), caches: make(map[Cache]int),
+		measurementWanted: make(chan struct{}, 1), measured: Measurement{Limit: all, Free: all},
+		waiters: make(map[Waiter]Clients), caches: make(map[Cache]int),
 	}
 }
 
@@ -70,14 +70,14 @@ func New() *Budget {
 // must not overlap.
 func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	b.mu.Lock()
-	total, accepted, written, starting := b.total, b.accepted, b.written, b.starting.Load()
+	total, accepted, written, starting := b.total, b.untilMeasured, b.written, b.starting.Load()
 	b.mu.Unlock()
 	m := measure()
 
 	b.mu.Lock()
 	m.Free = m.Free.minus(Amount{starting * ConnectionMemory, starting}) // each may still dial an endpoint
 	b.measured, b.totalAtMeasurement = m, total
-	b.accepted = b.accepted.minus(accepted) // keep only the charges made during measure
+	b.untilMeasured = b.untilMeasured.minus(accepted) // keep only the charges made during measure
 	b.written -= written
 	b.grantQueued()
 	b.noteShortage(time.Now())
@@ -91,7 +91,7 @@ func (b *Budget) Update(measure func() Measurement) (left Amount) {
 }
 
 // Wanted receives a value when a new measurement is needed: something did not fit, or much was charged since the last one.
-func (b *Budget) Wanted() <-chan struct{} { return b.wanted }
+func (b *Budget) Wanted() <-chan struct{} { return b.measurementWanted }
 
 // ReserveForHooks keeps some memory and files free for EMQX's hook calls, until release is called. All callers share one reserve.
 func (b *Budget) ReserveForHooks() (release func()) {
@@ -109,7 +109,7 @@ func (b *Budget) ReserveForHooks() (release func()) {
 func (b *Budget) Take(u Use, cost Amount) bool { return b.take(u, cost, wholeShare) }
 
 // TakeSpare is like Take, but stops at three quarters of u's share. It is for peers that already hold much, so that others get the rest.
-func (b *Budget) TakeSpare(u Use, cost Amount) bool { return b.take(u, cost, spareShare) }
+func (b *Budget) TakeSpare(u Use, cost Amount) bool { return b.take(u, cost, threeQuartersOfShare) }
 
 func (b *Budget) take(u Use, cost Amount, quarters int64) bool {
 	b.mu.Lock()
@@ -164,7 +164,9 @@ func (b *Budget) Stats() (all [Uses]Stats) {
 
 // charged returns what was charged since the measurement. Releases of older charges do not reduce it, because their memory stays in use
 // until the next garbage collection.
-func (b *Budget) charged() Amount { return b.accepted.plus(b.total.growthSince(b.totalAtMeasurement)) }
+func (b *Budget) charged() Amount {
+	return b.untilMeasured.plus(b.total.growthSince(b.totalAtMeasurement))
+}
 
 func (b *Budget) reserve() Amount {
 	if b.hookUsers == 0 {
@@ -178,23 +180,23 @@ func (b *Budget) free(u Use) Amount { return b.measuredFree(u).minus(b.charged()
 
 // measuredFree is like free, but without the charges since the measurement.
 func (b *Budget) measuredFree(u Use) Amount {
-	return b.measured.Free.minus(u.mustLeave(b.measured.Limit, b.reserve())).minus(Amount{Memory: b.setAside.Load()})
+	return b.measured.Free.minus(u.mustLeaveFree(b.measured.Limit, b.reserve())).minus(Amount{Memory: b.setAside.Load()})
 }
 
 // fits reports whether u, with cost added, stays within the given number of quarters of its share; see [Use.share].
 func (b *Budget) fits(u Use, cost Amount, quarters int64) bool {
 	held := b.held[u].plus(cost)
-	if u == Hook && cost.Files == 0 && held.Memory <= b.measured.Limit.Memory/overdraftDivisor/2 {
-		return true // Hook calls always get this minimum, even if their reserve is used up.
+	if u == Hook && cost.Files == 0 && held.Memory <= minHookMemory(b.measured.Limit) {
+		return true
 	}
 	share := u.share(b.free(u).minus(cost)).quarters(quarters)
 	if b.measured.Shared {
 		share.Memory /= 2
 	}
 	if u == Backlog {
-		// Unsent bytes also fill the kernel's socket buffers. Assume that all bytes written since the measurement are still there. They
-		// count only a quarter, because [Use.share] divides by 4 to allow for heap garbage, and they leave none.
-		held.Memory += (b.measured.Sockets + b.written) / 4
+		// Unsent bytes also fill the kernel's socket buffers. Assume that all bytes written since the measurement are still there.
+		// They cause no heap garbage, so undo the allowance that [Use.share] makes for it.
+		held.Memory += (b.measured.Sockets + b.written) / garbageFactor
 	}
 	return (cost.Memory == 0 || held.Memory <= share.Memory) && (cost.Files == 0 || held.Files <= share.Files)
 }
@@ -204,18 +206,18 @@ func (b *Budget) scarce(u Use) bool { return !b.fits(u, Amount{Memory: 1}, whole
 func (b *Budget) add(u Use, cost Amount) {
 	b.held[u], b.total = b.held[u].plus(cost), b.total.plus(cost)
 	if cost.Memory > 0 || cost.Files > 0 {
-		b.requestIfStale()
+		b.requestMeasurementIfStale()
 	}
 }
 
-// requestIfStale requests a measurement once a quarter of what was free may be gone.
-func (b *Budget) requestIfStale() {
+// requestMeasurementIfStale acts once a quarter of the free amount may be gone. Free memory counts as at least the overdraft; see use.go.
+func (b *Budget) requestMeasurementIfStale() {
 	used, free := b.charged(), b.measured.Free
-	if used.Memory+b.written > max(free.Memory, b.measured.Limit.Memory/overdraftDivisor)/4 || used.Files > max(free.Files, 0)/4 {
+	if used.Memory+b.written > max(free.Memory, overdraftOf(b.measured.Limit).Memory)/4 || used.Files > max(free.Files, 0)/4 {
 		b.requestMeasurement()
 	}
 }
 
 func (b *Budget) requestMeasurement() {
-	beat.Wake(b.wanted)
+	beat.Wake(b.measurementWanted)
 }

@@ -5,9 +5,9 @@ package budget
 const (
 	// The headroom is at most 1/4 of the memory limit, so that a huge file does not lock clients out.
 	maxHeadroomDivisor = 4
-	// A small file may grow, so its part of the headroom is at least 1/32 of the limit or 32 MiB, whichever is less.
-	minHeadroomDivisor = 32
-	minHeadroomCap     = 32 << 20
+	// A small list or CRL may grow, so the headroom allows it at least 1/32 of the limit or 32 MiB, whichever is less.
+	smallFileDivisor   = 32
+	maxSmallFileMemory = 32 << 20
 )
 
 // KeepForChanges sizes the headroom. The arguments are the bytes needed to parse the configuration, and to parse the largest file that it
@@ -21,20 +21,20 @@ func (b *Budget) KeepForChanges(configuration, file int64) {
 	}
 }
 
-// TakeForChange charges n bytes for parsing a file, or returns false if they do not fit. It may exceed the free memory by the overdraft
-// (see overdraftDivisor), but must leave the reserve for hooks. The charge needs no release: it ends when memory is next measured.
+// TakeForChange charges n bytes for parsing a changed file, or returns false if they do not fit. The charge needs no release: it ends
+// when memory is next measured.
 func (b *Budget) TakeForChange(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if n > b.free(Backlog).Memory {
+	if n > b.free(Backlog).Memory { // Like [Backlog], parsing may slightly exceed the free memory, but must leave the reserve for hooks.
 		return false
 	}
-	b.accepted.Memory += n
+	b.untilMeasured.Memory += n
 	b.requestMeasurement()
 	return true
 }
 
-// Expect makes new connections leave enough open files for the n connections that the previous process will hand over in an upgrade.
+// Expect makes new connections leave file descriptors for the n connections that the previous process will hand over in an upgrade.
 // Otherwise clients from the accept queue could crowd out connected clients. The upgrade has checked the memory before it began.
 func (b *Budget) Expect(n int) {
 	b.mu.Lock()
@@ -43,24 +43,24 @@ func (b *Budget) Expect(n int) {
 	b.requestMeasurement()
 }
 
-// Adopted charges the files of a connection that has come from the previous process, like [Budget.Accepted].
+// Adopted charges the descriptors of a connection that has come from the previous process, like [Budget.Accepted].
 func (b *Budget) Adopted() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.expected = max(b.expected-1, 0)
-	b.accepted.Files += NoHooks.cost().Files
-	b.requestIfStale()
+	b.untilMeasured.Files += filesPerClient
+	b.requestMeasurementIfStale()
 }
 
-// headroom returns what new connections must leave free: memory for parsing changed files, and open files for [Budget.Expect].
+// headroom returns what new connections must leave free: memory for parsing changed files, and descriptors for [Budget.Expect].
 func (b *Budget) headroom() Amount {
 	limit, need := b.measured.Limit.Memory, b.configurationMemory+b.largestFileMemory
 	need += need / 4 // Files tend to grow, and so does the memory of clients after they were accepted.
 	if b.largestFileMemory > 0 {
-		need = max(need, b.configurationMemory+min(limit/minHeadroomDivisor, minHeadroomCap))
+		need = max(need, b.configurationMemory+min(limit/smallFileDivisor, maxSmallFileMemory))
 	}
-	return Amount{Memory: min(need, limit/maxHeadroomDivisor), Files: b.expected * NoHooks.cost().Files}
+	return Amount{Memory: min(need, limit/maxHeadroomDivisor), Files: b.expected * filesPerClient}
 }
 
-// freeForClients returns what is left for new connections that are not for gRPC.
+// freeForClients returns what is left for new connections of ordinary clients.
 func (b *Budget) freeForClients() Amount { return b.free(Connection).minus(b.headroom()) }

@@ -73,7 +73,7 @@ func (m *Meter) update(charged int64) {
 	b.add(m.use, Amount{Memory: charged - m.charged})
 	if m.written > 0 && b.measured.Limit.Memory < Unlimited {
 		b.written += m.written
-		b.requestIfStale()
+		b.requestMeasurementIfStale()
 	}
 	m.charged, m.written, m.scarce = charged, 0, b.scarce(m.use)
 }

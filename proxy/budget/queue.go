@@ -11,8 +11,8 @@ type queued struct {
 	granted chan struct{} // closed when cost is charged
 }
 
-// Await waits until a measurement of the real usage finds capacity for an HTTP request, and then charges cost to [Request]. Call it after
-// [Budget.Take] has refused. Capacity often appears soon: other requests end, and the measurement replaces their high estimates.
+// Await waits until a measurement of the real usage finds capacity for an HTTP request, and then charges cost to the [Use] Request. Call it
+// after [Budget.Take] has refused. Capacity often appears soon: other requests end, and the measurement replaces their high estimates.
 //
 // It returns false if ctx ends first, or at once if too many requests are waiting. Each of them holds a connection open.
 func (b *Budget) Await(ctx context.Context, cost Amount) bool {
@@ -34,13 +34,14 @@ func (b *Budget) Await(ctx context.Context, cost Amount) bool {
 	return i < 0 // it was granted meanwhile
 }
 
-// enqueue appends a request to the queue. It returns nil if the connections of the waiting requests would need more than [Request] may
-// use. That check uses only the last measurement, and ignores the estimates that were charged since.
+// enqueue appends a request to the queue. It returns nil if the waiting requests' connections would exceed the share of the free memory
+// and files that requests may hold. The check ignores charges since the last measurement.
 func (b *Budget) enqueue(cost Amount) *queued {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := int64(len(b.queue) + 1)
-	if !Request.share(b.measuredFree(Request)).covers(Amount{n * ConnectionMemory, n}) {
+	connections := Amount{Memory: n * ConnectionMemory, Files: n}
+	if share := Request.share(b.measuredFree(Request)); !share.covers(connections) {
 		return nil
 	}
 	q := &queued{cost, make(chan struct{})}
@@ -49,7 +50,7 @@ func (b *Budget) enqueue(cost Amount) *queued {
 	return q
 }
 
-// grantQueued charges the waiting requests that fit, the oldest first.
+// grantQueued charges the waiting requests that fit, the oldest first. b.mu is held.
 func (b *Budget) grantQueued() {
 	b.queue = slices.DeleteFunc(b.queue, func(q *queued) bool {
 		if !b.fits(Request, q.cost, wholeShare) {

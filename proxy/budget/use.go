@@ -36,8 +36,8 @@ func (a Amount) plus(b Amount) Amount  { return Amount{a.Memory + b.Memory, a.Fi
 func (a Amount) minus(b Amount) Amount { return Amount{a.Memory - b.Memory, a.Files - b.Files} }
 
 func (a Amount) quarters(n int64) Amount { return Amount{a.Memory * n / 4, a.Files * n / 4} }
+func (a Amount) half() Amount            { return a.quarters(2) }
 
-// growthSince returns by how much a exceeds before.
 func (a Amount) growthSince(before Amount) Amount {
 	return Amount{max(a.Memory-before.Memory, 0), max(a.Files-before.Files, 0)}
 }
@@ -54,41 +54,49 @@ const (
 	reserveFilesDivisor  = 8
 	maxReserveFiles      = 512
 
-	// Connections alone can use up everything that is free. Their traffic must still flow then, and so must hooks that a reload adds.
+	// Connections alone can use up everything that is free. Their traffic must still flow then, as must newly configured hooks.
 	// Requests, backlogs and hooks may therefore exceed what is free by an overdraft of 1/32 of the limit.
 	overdraftDivisor  = 32
 	maxOverdraftFiles = 128 // half of the safety margin that package edge/limits keeps
 )
 
-// reserveOf returns the reserve for hooks within a limit.
 func reserveOf(limit Amount) Amount {
 	return Amount{min(limit.Memory/reserveMemoryDivisor, maxReserveMemory), min(limit.Files/reserveFilesDivisor, maxReserveFiles)}
 }
 
-// mustLeave returns how much of the measured free amount u may not use. It is negative if u may use more than is free.
-func (u Use) mustLeave(limit, reserve Amount) Amount {
-	overdraft := Amount{limit.Memory / overdraftDivisor, min(limit.Files/overdraftDivisor, maxOverdraftFiles)}
+func overdraftOf(limit Amount) Amount {
+	return Amount{limit.Memory / overdraftDivisor, min(limit.Files/overdraftDivisor, maxOverdraftFiles)}
+}
+
+// minHookMemory returns what hook calls get even if their reserve is used up.
+func minHookMemory(limit Amount) int64 { return overdraftOf(limit).Memory / 2 }
+
+// mustLeaveFree returns how much of the measured free amount u may not use. It is negative if u may use more than is free.
+func (u Use) mustLeaveFree(limit, reserve Amount) Amount {
+	overdraft := overdraftOf(limit)
 	switch u {
 	case Request:
 		return reserve.minus(overdraft)
 	case Backlog:
 		return reserve.minus(Amount{Memory: overdraft.Memory})
-	case Call: // Calls may use the reserve's memory, but their share limits them to a third of it.
-		return Amount{Files: reserve.quarters(2).Files}
+	case Call: // Calls may use the reserve's memory, but [Use.share] limits them to a third of it.
+		return Amount{Files: reserve.half().Files}
 	case Notification:
-		return reserve.quarters(2)
+		return reserve.half()
 	case Hook:
 		return Amount{}.minus(overdraft)
 	}
 	return reserve
 }
 
-// share returns the maximum that u may hold, as a multiple of what is still free. For example, a factor of 3 stops u when it holds 75 MB
-// and 25 MB are free.
+// garbageFactor allows for the heap garbage of short-lived buffers.
+const garbageFactor = 4
+
+// share returns the maximum that u may hold: what is still free, times a factor. A factor of 3 stops u at 75 MB if 25 MB remain free.
 //
-// Files and the memory of requests get a factor of 3, because they are always measured or covered by [Budget.SetAside]. Other memory gets
-// at most 1, because a measurement can miss it until it is filled, or until the next garbage collection. Short-lived buffers get less,
-// since they leave garbage.
+// The factor depends on how reliably the process's usage is measured. Files are counted, and requests announce their empty buffers with
+// [Budget.SetAside], so both get 3. Other memory gets at most 1, because it may not show until it is written to, or until the next garbage
+// collection. Short-lived buffers get less, since they leave garbage.
 func (u Use) share(free Amount) Amount {
 	s := Amount{free.Memory, 3 * free.Files}
 	switch u {
@@ -97,7 +105,7 @@ func (u Use) share(free Amount) Amount {
 	case Call:
 		s.Memory /= 2
 	case Backlog, Notification:
-		s.Memory /= 4
+		s.Memory /= garbageFactor
 	}
 	return s
 }
