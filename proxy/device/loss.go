@@ -33,12 +33,12 @@ func WasReceiving(res relay.Result) bool {
 // Loss returns how the connection was lost, or the zero value if it has ended in another way.
 func (e *End) Loss() Loss {
 	d := e.Disconnect
-	hasOtherCause := d.Sender != mqtt.Nobody && d.Code != mqtt.SessionTakenOver && d.Code != mqtt.KeepAliveTimeout
+	disconnectExplainsEnd := d.Sender != mqtt.Nobody && d.Code != mqtt.SessionTakenOver && d.Code != mqtt.KeepAliveTimeout
 	// The broker need not report a missed keepalive: if the device reconnects first, the old connection ends in a takeover.
 	pingIsOverdue := e.KeepAlive > 0 && e.Silence >= time.Duration(e.KeepAlive)*time.Second
 	brokerMissedPing := e.By == mqtt.Broker && (pingIsOverdue || d.Code == mqtt.KeepAliveTimeout)
 	switch {
-	case hasOtherCause:
+	case disconnectExplainsEnd:
 		return Loss{}
 	case e.Reason == reason.KeepAlive || brokerMissedPing:
 		return Loss{Silence: e.Silence, MissedKeepAlive: true} // Receiving is left out, because the broker's DISCONNECT would set it.
@@ -90,7 +90,7 @@ func (l Loss) Explain() string {
 }
 
 func (l Loss) resembles(other Loss) bool {
-	sameEvidence := l.MissedKeepAlive && other.MissedKeepAlive || l.Receiving && other.Receiving
+	shareFlag := l.MissedKeepAlive && other.MissedKeepAlive || l.Receiving && other.Receiving
 	sameSilence := l.Silence >= minSilence && (l.Silence-other.Silence).Abs() <= max(minTolerance, l.Silence/10)
-	return sameEvidence || sameSilence
+	return shareFlag || sameSilence
 }
