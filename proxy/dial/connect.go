@@ -20,9 +20,9 @@ const attemptDelay = 250 * time.Millisecond
 // dialFunc opens one socket, in an event loop or in a goroutine.
 type dialFunc func(netip.AddrPort, relay.DialOptions) (*relay.Conn, error)
 
-// connectFor makes the TCP connection to addr on behalf of a client. The caller runs in the client's event loop, which must not block. If
-// addr has a single, known IP address, the loop itself connects. A DNS lookup or a race between addresses runs in a goroutine instead.
-func (d *Dialer) connectFor(client *relay.Conn, addr string, deadline time.Time) (Conn, error) {
+// connectInLoop makes the TCP connection to addr for a client. The caller runs in the client's event loop, which must not block. If addr
+// has a single, known IP address, the loop itself connects. A DNS lookup or a race between addresses runs in a goroutine instead.
+func (d *Dialer) connectInLoop(client *relay.Conn, addr string, deadline time.Time) (Conn, error) {
 	if to, ok := d.Names.soleAddress(addr); ok {
 		c, err := d.connectAddress(client.Dial, to, deadline)
 		if err == nil || !d.Names.mayHaveAlternatives(addr, err) {
@@ -151,7 +151,7 @@ func moreUseful(previous, err error) error {
 // usefulness ranks an error by how much it says about the endpoint. An ordinary error, such as a refusal, has the rank 3.
 func usefulness(err error) int {
 	switch {
-	case errors.Is(err, balancer.ErrSilent): // The address may still work.
+	case errors.Is(err, balancer.ErrSilent): // The address may still work, and this error makes the caller return to it later.
 		return 4
 	case errors.Is(err, ports.ErrFamily): // The operator has chosen the other IP version.
 		return 0

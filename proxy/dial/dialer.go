@@ -14,15 +14,17 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// shortTimeout is the longest Timeout with which [Dialer.Watched] has no effect. Ending such a short attempt early would gain little.
-const shortTimeout = 500 * time.Millisecond
+// If Timeout is at most maxUnwatchedTimeout, [Dialer.Watched] has no effect. Ending such a short attempt early would gain little.
+const maxUnwatchedTimeout = 500 * time.Millisecond
 
 // Dialer says how the endpoints of an upstream are reached. It may be copied and used concurrently. The zero value
 // makes plain TCP connections. Addresses are host:port.
+//
+// Use Open in an event loop, and Dial or its variants in a goroutine. Connect and Start are the two steps of Dial.
 type Dialer struct {
-	Names   *Names     // caches DNS lookups; nil = the system's resolver is asked each time
-	Sources *ports.Set // the source addresses to bind to; nil = the kernel chooses
-	TCP     relay.TCP
+	Names   *Names                        // caches DNS lookups; nil = the system's resolver is asked each time
+	Sources *ports.Set                    // the source addresses to bind to; nil = the kernel chooses
+	TCP     relay.TCP                     // keepalive and timeout options
 	Proxy   byte                          // version of the PROXY header: 1, 2, or 0 for none
 	TLS     func(host string) *tls.Config // nil = plain TCP
 	Timeout time.Duration                 // for the DNS lookup, TCP and TLS together; 0 = none
@@ -35,11 +37,11 @@ type Dialer struct {
 	watch relay.DialWatch // set by Watched; nil = the TCP connect may take the whole Timeout
 }
 
-// Watched returns the dialler for one attempt of a [balancer.Search]. It fails early with [balancer.ErrSilent] if the endpoint does not
-// answer the SYN and w prefers another endpoint. w must not change while the returned dialler connects.
+// Watched returns a dialler that can give up early on an unanswered SYN. While it waits, it keeps asking w whether another endpoint should
+// be tried instead, and then fails with [balancer.ErrSilent]. w must not change while the returned dialler connects.
 func (d *Dialer) Watched(w *balancer.Watch) Dialer {
 	dialer := *d
-	if d.Timeout == 0 || d.Timeout > shortTimeout {
+	if d.Timeout == 0 || d.Timeout > maxUnwatchedTimeout {
 		dialer.watch = w
 	}
 	return dialer
@@ -68,7 +70,7 @@ func (d *Dialer) AppendHeader(dst []byte, h Header) []byte {
 // first bytes. The connection keeps the deadline of Timeout for that write.
 func (d *Dialer) Open(r *relay.Relay, client *relay.Conn, addr string, header []byte) (c Conn, unsent []byte, err error) {
 	deadline := d.deadline()
-	if c, err = d.connectFor(client, addr, deadline); err != nil {
+	if c, err = d.connectInLoop(client, addr, deadline); err != nil {
 		return Conn{}, nil, err
 	}
 	c.SetDeadline(deadline)
@@ -138,7 +140,7 @@ func (d *Dialer) Connect(ctx context.Context, addr string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err = relay.Independent(c.tcp); err != nil {
+	if _, err = relay.Independent(c.tcp); err != nil { // Detach c.tcp from the event loops.
 		c.Close()
 		return nil, err
 	}

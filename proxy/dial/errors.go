@@ -32,10 +32,10 @@ type HandshakeError struct {
 func (e *HandshakeError) Error() string { return "TLS: " + e.Err.Error() }
 func (e *HandshakeError) Unwrap() error { return e.Err }
 
-// IsLocal reports whether an error is not the endpoint's fault: this host lacks a resource, the resolver does not answer, or the attempt
-// was canceled. Every endpoint would fail in the same way, so ejecting some would only move their load to the rest.
+// IsLocal reports whether an error would occur with any endpoint: this host lacks a resource, the resolver does not answer, or the attempt
+// was canceled. Such an error must not count against the endpoint's health.
 //
-// It is false if this host has no source address of the endpoint's IP version, because endpoints of the other IP version may still work.
+// A missing source address for one IP version is not such an error, because endpoints of the other IP version may still work.
 func IsLocal(err error) bool {
 	if lookup, failed := errors.AsType[*net.DNSError](err); failed {
 		return !lookup.IsNotFound
@@ -51,17 +51,17 @@ func IsLocal(err error) bool {
 func Outcome(err error) balancer.Outcome {
 	switch handshake, failed := errors.AsType[*HandshakeError](err); {
 	case failed && handshake.afterHeader:
-		return balancer.Unserved
+		return balancer.Unserved // The client may be the cause, so the endpoint is only probed.
 	case errors.Is(err, balancer.ErrSilent):
 		return balancer.Silent
 	case IsLocal(err):
-		return balancer.Broken
+		return balancer.Broken // The neutral outcome: it does not affect the endpoint's health.
 	}
 	return balancer.ConnectFailed
 }
 
-// IsLimit reports whether operators should look for an error's cause on this host. It differs from [IsLocal] in two ways: it is false for
-// DNS errors, and true if the host has no address from which to reach the endpoint.
+// IsLimit reports whether an error is shown to operators as a limit of this host: it lacks a resource or a suitable source address, or the
+// attempt was canceled. DNS errors do not count. [IsLocal] is the test for an endpoint's health.
 func IsLimit(err error) bool {
 	_, lookup := errors.AsType[*net.DNSError](err)
 	return !lookup && IsLocal(err) || isAny(err, errNoAddress, ports.ErrFamily)

@@ -25,10 +25,10 @@ func TestAWatchedAttemptEndsEarlyOnlyIfThereIsAnotherEndpoint(t *testing.T) {
 		if err := attempt(patience, first, balancer.Endpoint{Addr: "other"}); Outcome(err) != balancer.Silent {
 			t.Errorf("with another endpoint: %v", err)
 		}
-		if err := attempt(shortTimeout, first, balancer.Endpoint{Addr: "other"}); Outcome(err) != balancer.ConnectFailed {
+		if err := attempt(maxUnwatchedTimeout, first, balancer.Endpoint{Addr: "other"}); Outcome(err) != balancer.ConnectFailed {
 			t.Errorf("with a short timeout: %v", err)
 		}
-		if err := attempt(shortTimeout+time.Millisecond, first); Outcome(err) != balancer.ConnectFailed {
+		if err := attempt(maxUnwatchedTimeout+time.Millisecond, first); Outcome(err) != balancer.ConnectFailed {
 			t.Errorf("as the only endpoint: %v", err)
 		}
 	})
