@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Calls holds the constant header fields, such as a token, and the path prefix that are configured for the gRPC requests to an upstream.
+// Calls holds the configured changes to the gRPC calls to an upstream: constant header fields, such as a token, and a path prefix.
 // They do not depend on a client, so mqedge can also add them to its own requests, such as health checks. The zero value changes nothing.
 type Calls struct {
-	Own     Edits  // The header fields for mqedge's own requests, from all listeners and routes to the upstream.
-	Common  Edits  // The fields in Own that every such listener and route sets. They are added to every request.
+	Own     Edits  // For mqedge's own requests: the fields that any listener or route to the upstream sets.
+	Common  Edits  // Also for forwarded hook calls: only the fields that all of them set.
 	AddPath string // The path prefix, percent-encoded and without a trailing slash.
 }
 
