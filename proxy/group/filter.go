@@ -14,7 +14,7 @@ import (
 // NoTLS is the TLS version of a client without TLS.
 const NoTLS = "none"
 
-// Client holds the properties of a connected or refused client that a [Filter] compares and [Count] groups by. Unknown fields are empty.
+// Client holds the properties of a connected or refused client that a [Filter] compares and [Count] groups by. Missing values are empty.
 type Client struct {
 	ClientID, Username, MQTTVersion string // From its CONNECT packet.
 	Unidentified                    bool   // It may be an MQTT client, but its CONNECT packet was not read.
