@@ -5,31 +5,31 @@ import "time"
 // abuse counts a client's frames that cost CPU time but serve no call, so that a flood closes the connection. The counts restart every
 // abuseWindow.
 type abuse struct {
-	since   int64
-	resets  int
-	useless int
-	useful  int // frames that move a call forward, in either direction
+	since          int64
+	resets         int
+	overheadFrames int
+	callFrames     int // frames that move a call forward, in either direction
 }
 
 const (
 	abuseWindow = int64(10 * time.Second)
-	// In each window, a client may send maxUselessFrames, plus uselessPerUseful for each useful frame. That allowance is for grpc-go, which
-	// sends PING and WINDOW_UPDATE as data arrives.
-	maxUselessFrames = 10000
-	uselessPerUseful = 10
+	// In each window, a client may send maxOverheadFrames, plus overheadPerCallFrame for each of callFrames. That allowance is for grpc-go,
+	// which sends PING and WINDOW_UPDATE as data arrives.
+	maxOverheadFrames    = 10000
+	overheadPerCallFrame = 10
 )
 
-// countUselessFrame counts a frame that serves no call, such as PING, SETTINGS, empty DATA, WINDOW_UPDATE, or a frame on a closed stream.
-func (cl *Client) countUselessFrame() error {
-	a := &cl.abuse
-	if a.useless++; a.useless > maxUselessFrames+uselessPerUseful*a.useful {
+// countOverheadFrame counts a frame that serves no call, such as PING, SETTINGS, empty DATA, WINDOW_UPDATE, or a frame on a closed stream.
+func (cl *Client) countOverheadFrame() error {
+	a := &cl.floodGuard
+	if a.overheadFrames++; a.overheadFrames > maxOverheadFrames+overheadPerCallFrame*a.callFrames {
 		return connError{codeEnhanceYourCalm, "too many frames that carry no request data"}
 	}
 	return nil
 }
 
 func (cl *Client) countReset() error {
-	if cl.abuse.resets++; cl.abuse.resets > cl.group.o.MaxResets {
+	if cl.floodGuard.resets++; cl.floodGuard.resets > cl.group.options.MaxResets {
 		return connError{codeEnhanceYourCalm, "too many streams were reset"}
 	}
 	return nil
@@ -46,7 +46,7 @@ func (cl *Client) sweep() {
 		cl.drain = drainClosing
 		cl.drainStep()
 	}
-	if now-cl.abuse.since > abuseWindow {
-		cl.abuse = abuse{since: now}
+	if now-cl.floodGuard.since > abuseWindow {
+		cl.floodGuard = abuse{since: now}
 	}
 }

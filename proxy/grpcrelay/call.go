@@ -16,19 +16,19 @@ type Call struct {
 	// Data is for the handler.
 	Data any
 
-	group     *Group
-	client    *Client        // nil in an OwnCall
-	done      func(Response) // OwnCall.Done
-	id        uint32
-	header    *Header
-	startedAt int64
-	charged   int  // Bytes charged to the memory budget, until the call is recycled.
-	essential bool // Those bytes come from the budget's reserve for EMQX's hooks.
+	group       *Group
+	client      *Client        // nil in an OwnCall
+	done        func(Response) // OwnCall.Done
+	id          uint32
+	header      *Header
+	startedAt   int64
+	charged     int  // Bytes charged to the memory budget, until the call is recycled.
+	usesReserve bool // Those bytes come from the budget's reserve for EMQX's hooks.
 
 	// Copied from the call's Admission.
-	destination any
+	destination any // Nil, unless the call is routed to another upstream than its connection's.
 	source      netip.Addr
-	release     func()
+	release     func() // Called when the call ends; may be nil.
 
 	// The request. body holds the bytes that are unsent, or kept for a retry. Offsets count from the start of the request.
 	body           []byte
@@ -46,24 +46,23 @@ type Call struct {
 	forwards [2]*forward // The attempts in flight at providers. Only a buffered call can have two.
 
 	// The response.
-	response       []byte // response[responseSent:] waits to be sent.
-	responseSent   int
-	sendWindow     int64
-	trailers       trailers
-	answered       bool // The final status is decided, but may still be unsent.
-	headersSent    bool
-	ended          bool // The response was sent completely, or the call was cancelled.
-	expired        bool
-	stallTimed     bool // The deadline is not the client's, but that of startStallTimer.
-	handlerDecided bool // The handler has responded, forwarded or called Hold in the current callback.
-	waiting        bool // in conn.waiting
-	unprocessed    bool // Outcome.Unprocessed of an OwnCall.
+	response         []byte // response[responseSent:] waits to be sent.
+	responseSent     int
+	sendWindow       int64
+	trailers         trailers
+	statusDecided    bool // It may still be unsent.
+	headersSent      bool
+	ended            bool // The response was sent completely, or the call was cancelled.
+	expired          bool
+	hasStallDeadline bool // The deadline is not the client's, but that of startStallTimer.
+	handlerDecided   bool // The handler has responded, forwarded or called Hold in the current callback.
+	waiting          bool // Queued until the connection can send more.
+	unprocessed      bool // Outcome.Unprocessed of an OwnCall.
 
-	deadline, timerAt int64 // In nanoseconds, like Group.now; 0 means none.
-	timer             timer
+	deadline, handlerTimerAt int64 // In nanoseconds, like Group.now; 0 means none.
+	wheelEntry               wheelEntry
 }
 
-// trailers end a response.
 type trailers struct {
 	ready     bool
 	plainHTTP bool    // not gRPC: END_STREAM is on the last DATA frame
@@ -90,6 +89,8 @@ func (c *Call) Header() *Header { return c.header }
 
 func (c *Call) Client() *Client { return c.client }
 
+func (c *Call) isOwnCall() bool { return c.client == nil }
+
 // Buffered reports whether the call's whole request is held in memory, where Message can read it. Options.Buffered selects such calls.
 func (c *Call) Buffered() bool { return c.buffered }
 
@@ -101,8 +102,7 @@ func (c *Call) Message() []byte {
 	return c.body[prefixSize:]
 }
 
-// Refused returns why a buffered call is over a limit, or "". Such a call cannot be forwarded, and Message returns only
-// its beginning.
+// Refused returns the reason if a buffered call exceeds a limit, or "". Such a call cannot be forwarded, and Message may be truncated.
 func (c *Call) Refused() string { return c.refusal.text }
 
 // Compressed reports whether Message is compressed, as grpc-encoding says.
@@ -131,16 +131,16 @@ func (c *Call) InFlight() int {
 }
 
 // Answered reports whether it is too late to choose a response: a response is decided or has begun, or the call has ended.
-func (c *Call) Answered() bool { return c.answered || c.headersSent || c.ended }
+func (c *Call) Answered() bool { return c.statusDecided || c.headersSent || c.ended }
 
 // SetTimer schedules Handler.TimerExpired after d, unless the call ends earlier. It replaces the previous timer; 0 removes it.
 func (c *Call) SetTimer(d time.Duration) {
 	if c.ended {
 		return
 	}
-	c.timerAt = 0
+	c.handlerTimerAt = 0
 	if d > 0 {
-		c.timerAt = c.group.now() + int64(d)
+		c.handlerTimerAt = c.group.now() + int64(d)
 	}
 	c.schedule()
 }
@@ -154,11 +154,11 @@ func (c *Call) Reply(message []byte) {
 	if c.Answered() {
 		return
 	}
-	if c.client == nil {
+	if c.isOwnCall() {
 		c.finishOwnCall(Response{Message: message})
 		return
 	}
-	c.answered = true
+	c.statusDecided = true
 	c.cancelForwards(status{codes.Canceled, "the call was answered"})
 	c.sendHeaders(responseHeader)
 	var prefix [prefixSize]byte
@@ -168,7 +168,7 @@ func (c *Call) Reply(message []byte) {
 	c.updateCharge()
 	c.client.responseBytes += len(c.response)
 	c.trailers = trailers{ready: true, header: okTrailers}
-	c.pump(false)
+	c.pump(allFrames)
 }
 
 // Fail responds with a status. OK becomes INTERNAL, because a unary response needs a message. It does nothing if the call is Answered.
@@ -180,13 +180,13 @@ func (c *Call) Fail(code codes.Code, text string) {
 	if code == codes.OK {
 		code = codes.Internal
 	}
-	c.respondWithStatus(status{code, text}, nil)
+	c.respondWithStatus(status{code, text})
 }
 
 // Abort ends the call with a status, even if its response has begun. It does nothing if the final status is decided.
 func (c *Call) Abort(code codes.Code, text string) {
 	c.handlerDecided = true
-	if !c.answered && !c.ended {
+	if !c.statusDecided && !c.ended {
 		c.abort(status{code, text})
 	}
 }
@@ -196,20 +196,22 @@ var (
 	okTrailers     = &Header{fields: []hpack.HeaderField{{Name: "grpc-status", Value: "0"}}, shared: true}
 )
 
-// respondWithStatus ends the response with a gRPC status. header has the provider's trailers; if it is nil, s is sent. Every failure passes
-// here. The response is trailers-only, unless a response header was sent already or Options.NeedsHeader asks for it.
-func (c *Call) respondWithStatus(s status, header *Header) {
-	c.answered = true
+func (c *Call) respondWithStatus(s status) { c.respondWithTrailers(s, nil) }
+
+// respondWithTrailers ends the response with providerTrailers, or with s if they are nil. If no response header was sent, the response is
+// trailers-only, unless Options.NeedsHeader demands a header.
+func (c *Call) respondWithTrailers(s status, providerTrailers *Header) {
+	c.statusDecided = true
 	c.cancelForwards(status{codes.Canceled, "the call was answered"})
-	if c.client == nil {
+	if c.isOwnCall() {
 		c.finishOwnCall(Response{Code: s.code, Text: s.text, Unprocessed: c.unprocessed})
 		return
 	}
 	if c.header.needsHeader && !c.headersSent {
 		c.sendHeaders(responseHeader)
 	}
-	c.trailers = trailers{ready: true, header: header, status: s}
-	c.pump(false)
+	c.trailers = trailers{ready: true, header: providerTrailers, status: s}
+	c.pump(allFrames)
 }
 
 // abort drops the unsent part of the response, and responds with s.
@@ -219,7 +221,7 @@ func (c *Call) abort(s status) {
 	}
 	c.client.responseBytes -= len(c.response) - c.responseSent
 	c.response, c.responseSent = c.response[:0], 0
-	c.respondWithStatus(s, nil)
+	c.respondWithStatus(s)
 }
 
 func (c *Call) sendHeaders(h *Header) {
@@ -253,15 +255,15 @@ func (c *Call) pump(oneFrame bool) {
 			flags = flagEndStream
 		}
 		cl.sendData(c.id, c.response[c.responseSent:c.responseSent+n], flags)
-		cl.abuse.useful++
+		cl.floodGuard.callFrames++
 		c.responseSent += n
 		c.sendWindow -= int64(n)
 		cl.responseBytes -= n
-		if c.stallTimed { // handleTimer reschedules the call when the old deadline is due.
-			c.deadline = c.group.now() + int64(c.group.o.StallTimeout)
+		if c.hasStallDeadline { // handleDue reschedules the call when the old deadline is due.
+			c.deadline = c.group.now() + int64(c.group.options.StallTimeout)
 		}
 		if f := c.forwards[0]; f != nil && !c.buffered {
-			f.returnWindow(n)
+			f.returnStreamWindow(n)
 		}
 		if oneFrame && c.responseSent < len(c.response) {
 			cl.enqueue(c)
@@ -276,16 +278,16 @@ func (c *Call) pump(oneFrame bool) {
 
 // startStallTimer limits how long a complete response waits for a client that does not read. A call that has a deadline keeps it.
 func (c *Call) startStallTimer() {
-	if c.answered && c.deadline == 0 {
-		c.stallTimed = true
-		c.deadline = c.group.now() + int64(c.group.o.StallTimeout)
+	if c.statusDecided && c.deadline == 0 {
+		c.hasStallDeadline = true
+		c.deadline = c.group.now() + int64(c.group.options.StallTimeout)
 		c.schedule()
 	}
 }
 
 func (c *Call) sendTrailers() {
 	if c.trailers.plainHTTP {
-		c.finish(End{Code: codes.Unimplemented})
+		c.finish(End{Code: codes.Unimplemented}) // Neither the client nor the handler sees this code.
 		return
 	}
 	cl := c.client
@@ -321,7 +323,7 @@ func (c *Call) finish(e End) {
 	}
 	cl.requestBytes -= len(c.body)
 	if !c.buffered {
-		cl.returnWindow(int(c.bodyOffset + int64(len(c.body)) - c.returnedOffset))
+		cl.returnConnWindow(int(c.bodyOffset + int64(len(c.body)) - c.returnedOffset))
 	}
 	cl.responseBytes -= len(c.response) - c.responseSent
 	c.response, c.responseSent = c.response[:0], 0
@@ -331,7 +333,7 @@ func (c *Call) finish(e End) {
 	}
 	if c.dispatched {
 		e.Took = c.Took()
-		c.group.o.Handler.Ended(c, e)
+		c.group.options.Handler.Ended(c, e)
 	} else {
 		c.group.stats.Refused++
 	}

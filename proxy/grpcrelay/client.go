@@ -22,21 +22,21 @@ type Client struct {
 	responseBytes   int
 	drain           drainState
 	drainDeadline   int64
-	abuse           abuse
+	floodGuard      abuse            // Closes the connection if overhead frames, such as PING, far outnumber the frames of calls.
 	recentlyClosed  [64]closedStream // A ring buffer; closedCount selects the next entry.
 	closedCount     int
 
 	// For handing the connection over to the next process in an upgrade; see handover.go.
-	held           heldFrames
-	hasEndlessCall bool
-	heldDelay      time.Duration // How long the current frame was held back. It shortens a new call's deadline.
+	held            heldFrames
+	hasStreamingRPC bool
+	heldDelay       time.Duration // How long the current frame was held back. It shortens a new call's deadline.
 }
 
 // Client adds a client's connection to the group.
 func (g *Group) Client(w Writer) *Client {
 	cl := g.newClient(w)
 	cl.announceStreamWindow()
-	if more := g.o.ConnWindow - initialWindow; more > 0 {
+	if more := g.options.ConnWindow - initialWindow; more > 0 {
 		cl.out = appendWindowUpdate(cl.out, 0, int64(more))
 	}
 	return cl
@@ -52,7 +52,7 @@ func (g *Group) newClient(w Writer) *Client {
 func (cl *Client) announceStreamWindow() {
 	cl.markDirty()
 	cl.out = appendFrameHeader(cl.out, 6, frameSettings, 0, 0)
-	cl.out = appendSetting(cl.out, settingInitialWindowSize, uint32(cl.group.o.StreamWindow))
+	cl.out = appendSetting(cl.out, settingInitialWindowSize, uint32(cl.group.options.StreamWindow))
 }
 
 // Idle reports whether no stream is open.
@@ -109,7 +109,7 @@ func (cl *Client) handleFrame(f frame) error {
 		if cl.windowGrew {
 			cl.windowGrew = false
 			for _, c := range sortedStreams(cl.streams) {
-				c.pump(false)
+				c.pump(allFrames)
 			}
 		}
 	case frameGoAway:
@@ -117,7 +117,7 @@ func (cl *Client) handleFrame(f frame) error {
 			return connError{codeProtocol, "GOAWAY is malformed"}
 		}
 	}
-	return cl.countUselessFrame() // PING, SETTINGS, PRIORITY, GOAWAY and unknown frames
+	return cl.countOverheadFrame()
 }
 
 func (cl *Client) handleHeaders(f frame) error {
@@ -135,7 +135,7 @@ func (cl *Client) handleHeaders(f frame) error {
 	if f.id <= cl.highestStreamID {
 		switch cl.closeReasonOf(f.id) {
 		case closedByUs:
-			return cl.countUselessFrame()
+			return cl.countOverheadFrame()
 		case closedByPeer:
 			return streamError{f.id, codeStreamClosed, "HEADERS after RST_STREAM"}
 		case closedByBoth:
@@ -144,14 +144,14 @@ func (cl *Client) handleHeaders(f frame) error {
 		return connError{codeProtocol, "the stream ID is lower than a previous one"}
 	}
 	cl.highestStreamID = f.id
-	cl.abuse.useful++
+	cl.floodGuard.callFrames++
 	if problem := h.requestError(); problem != "" {
 		return streamError{f.id, codeProtocol, problem}
 	}
 	if endStream && h.contentLength > 0 {
 		return streamError{f.id, codeProtocol, "the length of the body differs from content-length"}
 	}
-	if len(cl.streams) >= 2*cl.group.o.MaxCalls {
+	if len(cl.streams) >= 2*cl.group.options.MaxCalls { // startCall refuses calls beyond MaxCalls, but their streams may stay open.
 		return connError{codeEnhanceYourCalm, "there are too many streams"}
 	}
 	cl.startCall(f.id, h, endStream)
@@ -164,30 +164,30 @@ func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	g := cl.group
 	c := reuse(&g.spareCalls)
 	c.group, c.client, c.id, c.header, c.startedAt = g, cl, id, h, g.now()
-	c.missingBytes, c.recvWindow, c.sendWindow = h.contentLength, int64(g.o.StreamWindow), cl.initialWindow
+	c.missingBytes, c.recvWindow, c.sendWindow = h.contentLength, int64(g.options.StreamWindow), cl.initialWindow
 	c.requestEnded, c.replayable = endStream, true
 	cl.streams[id] = c
 	cl.activeCalls++
-	fits := c.tryCharge(c.memorySize())
+	fits := c.tryCharge(c.memorySize()) // to the memory budget
 	if !fits {
 		c.updateCharge() // The call is refused below, but holds its memory until then.
 	}
-	if h.buffered == bufferingUnknown {
-		h.buffered, h.needsHeader = bufferingNo, g.o.NeedsHeader != nil && g.o.NeedsHeader(h.path)
-		if g.o.Buffered != nil && g.o.Buffered(h.path) {
+	if h.buffered == bufferingUnknown { // Calls with equal headers can share h, which caches both options' results.
+		h.buffered, h.needsHeader = bufferingNo, g.options.NeedsHeader != nil && g.options.NeedsHeader(h.path)
+		if g.options.Buffered != nil && g.options.Buffered(h.path) {
 			h.buffered = bufferingYes
 		}
 	}
 	switch {
 	case h.tooLarge:
 		cl.reportTooLarge(h.authority, h.path)
-		c.respondWithStatus(status{codes.ResourceExhausted, "the header is too large"}, nil)
+		c.respondWithStatus(status{codes.ResourceExhausted, "the header is too large"})
 		return
 	case h.method != "POST" || !h.isGRPC || h.path[0] != '/':
 		cl.refuseHTTP(c)
 		return
 	case h.unsupported != "":
-		c.respondWithStatus(status{codes.Internal, h.unsupported}, nil)
+		c.respondWithStatus(status{codes.Internal, h.unsupported})
 		return
 	}
 	if !c.admit() {
@@ -195,23 +195,23 @@ func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	}
 	c.buffered = h.buffered == bufferingYes && c.destination == nil
 	switch {
-	case len(cl.streams) > g.o.MaxCalls:
+	case len(cl.streams) > g.options.MaxCalls:
 		c.refusal = status{codes.ResourceExhausted, "this connection has too many calls"}
 	case !fits:
 		c.refusal = c.refuseForBudget()
 	}
-	// The handler may want to choose the response to a refused buffered call. Such a call therefore continues until its first DATA frame.
+	// The handler may respond to a refused buffered call, and needs the beginning of the request for that. So such a call waits for DATA.
 	if c.refusal.text != "" && (!c.buffered || endStream) {
-		c.respondWithStatus(c.refusal, nil)
+		c.respondWithStatus(c.refusal)
 		return
 	}
 	if h.hasTimeout || c.buffered {
-		timeout := g.o.Timeout
+		timeout := g.options.Timeout
 		if h.hasTimeout {
 			timeout = h.timeout
 		}
 		if c.buffered {
-			timeout -= min(g.o.Margin, timeout/10)
+			timeout -= min(g.options.Margin, timeout/10) // So that the status arrives before the client's own deadline.
 		}
 		c.deadline = max(c.startedAt+int64(timeout-cl.heldDelay), 1) // 0 would mean no deadline.
 		g.wheel.put(c, c.deadline)
@@ -219,9 +219,9 @@ func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	switch {
 	case !c.buffered:
 		c.dispatched = true
-		g.o.Handler.Call(c)
+		g.options.Handler.Call(c)
 	case endStream:
-		c.bufferRequest(nil, true)
+		c.bufferRequest(nil, endStream)
 	}
 }
 
@@ -237,7 +237,7 @@ func (cl *Client) refuseHTTP(c *Call) {
 	}
 	at := cl.beginHeaders()
 	cl.out = cl.enc.appendHTTPStatus(cl.out, code)
-	c.answered, c.headersSent = true, true
+	c.statusDecided, c.headersSent = true, true
 	c.trailers = trailers{ready: true, plainHTTP: true}
 	if c.header.method == "HEAD" {
 		cl.out = endHeaders(cl.out, at, cl.maxFrame, c.id, flagEndStream)
@@ -247,7 +247,7 @@ func (cl *Client) refuseHTTP(c *Call) {
 	cl.out = endHeaders(cl.out, at, cl.maxFrame, c.id, 0)
 	c.response = append(c.response[:0], notGRPC...)
 	cl.responseBytes += len(notGRPC)
-	c.pump(false)
+	c.pump(allFrames)
 }
 
 // handleTrailers ends a request. The fields are dropped, because gRPC has no trailers in requests.
@@ -275,24 +275,24 @@ func (cl *Client) handleData(f frame) error {
 	if err := f.unpad(); err != nil {
 		return err
 	}
-	cl.returnWindow(size - len(f.body)) // the padding
+	cl.returnConnWindow(size - len(f.body)) // the padding
 	c, endStream := cl.streams[f.id], f.flags&flagEndStream != 0
 	if c == nil || c.requestEnded {
-		cl.returnWindow(len(f.body))
+		cl.returnConnWindow(len(f.body))
 		if c == nil && cl.closeReasonOf(f.id) == closedByUs {
-			return cl.countUselessFrame()
+			return cl.countOverheadFrame()
 		}
 		return streamError{f.id, codeStreamClosed, "DATA on a closed stream"}
 	}
 	if c.recvWindow -= int64(size); c.recvWindow < 0 {
-		cl.returnWindow(len(f.body))
+		cl.returnConnWindow(len(f.body))
 		return streamError{f.id, codeFlowControl, "DATA exceeds the window of the stream"}
 	}
 	c.consumed += int64(size - len(f.body))
 	if len(f.body) > 0 {
-		cl.abuse.useful++
+		cl.floodGuard.callFrames++
 	} else if !endStream {
-		return cl.countUselessFrame()
+		return cl.countOverheadFrame()
 	}
 	return c.handleData(f.body, endStream)
 }
@@ -324,10 +324,10 @@ func (cl *Client) handleWindowUpdate(f frame) error {
 			if c.sendWindow += n; c.sendWindow > maxWindow {
 				return streamError{f.id, codeFlowControl, "the window of the stream overflows"}
 			}
-			c.pump(false)
+			c.pump(allFrames)
 		}
 	}
-	return cl.countUselessFrame()
+	return cl.countOverheadFrame()
 }
 
 func (cl *Client) applySetting(key uint16, value uint32) error {

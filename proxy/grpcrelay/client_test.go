@@ -153,7 +153,7 @@ func TestAbuseClosesTheConnection(t *testing.T) {
 func TestACallerMayCancelAsManyCallsAsItMayHaveOpen(t *testing.T) {
 	_, client, provider, cl, _ := rig(t, Options{})
 	client.request(1, "q")
-	for i := range uint32(cl.group.o.MaxCalls) {
+	for i := range uint32(cl.group.options.MaxCalls) {
 		id := 3 + 2*i
 		client.open(id)
 		client.fr.WriteRSTStream(id, http2.ErrCodeCancel)
@@ -447,7 +447,7 @@ func TestDataBeyondContentLengthIsGivenBackToTheWindowOfTheConnection(t *testing
 	if s := client.stream(1); s.reset == nil || cl.closed {
 		t.Fatalf("got %+v", s)
 	}
-	if whole := int64(cl.group.o.ConnWindow); cl.recvWindow+cl.consumed != whole {
+	if whole := int64(cl.group.options.ConnWindow); cl.recvWindow+cl.consumed != whole {
 		t.Errorf("%d bytes of the window are left, want %d", cl.recvWindow+cl.consumed, whole)
 	}
 }

@@ -121,7 +121,7 @@ func TestWhatTheEncoderWritesIsReadAsItWas(t *testing.T) {
 			form := blockForm(r.IntN(5))
 			key := blockKey{header: h, path: h.path, authority: fmt.Sprint("host", r.IntN(2)), form: form}
 			b := enc.appendBlock(nil, key)
-			if form <= formRequestTLS {
+			if form <= formHTTPSRequest {
 				b = enc.appendTimeoutField(b, 5*time.Second)
 			}
 			fields, err := dec.DecodeFull(b)
@@ -131,9 +131,9 @@ func TestWhatTheEncoderWritesIsReadAsItWas(t *testing.T) {
 			var want []hpack.HeaderField
 			add := func(name, value string) { want = append(want, hpack.HeaderField{Name: name, Value: value}) }
 			switch form {
-			case formRequest, formRequestTLS:
+			case formHTTPRequest, formHTTPSRequest:
 				add(":method", "POST")
-				add(":scheme", map[blockForm]string{formRequest: "http", formRequestTLS: "https"}[form])
+				add(":scheme", map[blockForm]string{formHTTPRequest: "http", formHTTPSRequest: "https"}[form])
 				add(":path", key.path)
 				add(":authority", key.authority)
 				add("te", "trailers")
@@ -141,7 +141,7 @@ func TestWhatTheEncoderWritesIsReadAsItWas(t *testing.T) {
 				add(":status", "200")
 			}
 			want = append(want, h.fields...)
-			if form <= formRequestTLS {
+			if form <= formHTTPSRequest {
 				add("grpc-timeout", "5000m")
 			}
 			if !slices.Equal(fields, want) {

@@ -53,10 +53,10 @@ type conn struct {
 	consumed      int64 // received, but not yet returned with WINDOW_UPDATE
 
 	// An incomplete header block, which CONTINUATION frames will continue.
-	blockStreamID uint32 // 0 if there is no such block.
-	blockFlags    uint8
-	continuations int
-	block         []byte
+	headerBlockStreamID uint32 // 0 if there is no such block.
+	blockFlags          uint8
+	continuations       int
+	block               []byte
 }
 
 // role is the [Client] or [Provider] that embeds a conn, and manages its streams.
@@ -75,12 +75,15 @@ type sender interface {
 	setWaiting(bool)
 }
 
+// Arguments of pump.
+const allFrames, singleFrame = false, true
+
 func (c *conn) open(g *Group, w Writer, r role) {
 	*c = conn{
 		group: g, writer: w, role: r,
-		enc: newEncoder(), dec: newDecoder(g.o.MaxHeaderList, &g.interned),
+		enc: newEncoder(), dec: newDecoder(g.options.MaxHeaderList, &g.interned),
 		sendWindow: initialWindow, initialWindow: initialWindow, maxFrame: maxFrame,
-		recvWindow: int64(g.o.ConnWindow),
+		recvWindow: int64(g.options.ConnWindow),
 	}
 }
 
@@ -114,7 +117,7 @@ func (c *conn) flush() {
 		}
 		return
 	}
-	if c.backlog > c.group.o.MaxBacklog && !c.closed {
+	if c.backlog > c.group.options.MaxBacklog && !c.closed {
 		c.fail(connError{codeEnhanceYourCalm, "the peer does not read"})
 		return
 	}
@@ -170,7 +173,7 @@ func (c *conn) pumpWaiting() {
 			c.waiting, c.waitHead = c.waiting[:n], 0
 		}
 		s.setWaiting(false)
-		s.pump(true)
+		s.pump(singleFrame)
 	}
 	if c.waitHead == len(c.waiting) {
 		c.waiting, c.waitHead = c.waiting[:0], 0
@@ -190,10 +193,10 @@ func (c *conn) sendData(id uint32, b []byte, flags uint8) {
 	c.sendWindow -= int64(len(b))
 }
 
-// returnWindow lets the peer send n more bytes on the connection. WINDOW_UPDATE is delayed until a quarter of the window has accumulated.
-func (c *conn) returnWindow(n int) {
+// returnConnWindow lets the peer send n more bytes on the connection. WINDOW_UPDATE waits until a quarter of the window has accumulated.
+func (c *conn) returnConnWindow(n int) {
 	c.consumed += int64(n)
-	if c.consumed >= int64(c.group.o.ConnWindow)/4 && !c.closed {
+	if c.consumed >= int64(c.group.options.ConnWindow)/4 && !c.closed {
 		c.markDirty()
 		c.out = appendWindowUpdate(c.out, 0, c.consumed)
 		c.recvWindow += c.consumed

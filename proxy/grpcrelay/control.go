@@ -3,7 +3,7 @@ package grpcrelay
 import "encoding/binary"
 
 // This file handles the HTTP/2 frames that work alike on both kinds of connections: SETTINGS, PING and header blocks. Each is then passed
-// to c.role, which is the [Client] (an accepted connection) or the [Provider] (a dialled connection).
+// to c.role, which is the [Client] (a connection from a gRPC client) or the [Provider] (a connection to a gRPC server).
 
 func (c *conn) handleSettings(f frame) error {
 	switch {
@@ -27,7 +27,7 @@ func (c *conn) handleSettings(f frame) error {
 				return connError{codeProtocol, "SETTINGS_ENABLE_PUSH is neither 0 nor 1"}
 			}
 		case settingMaxFrameSize:
-			if value < maxFrame || value > maxFrameSizeSetting {
+			if value < minFrameSizeSetting || value > maxFrameSizeSetting {
 				return connError{codeProtocol, "SETTINGS_MAX_FRAME_SIZE is out of range"}
 			}
 			// The value is not used, because frames larger than the minimum would let one stream hold up others.
@@ -107,11 +107,11 @@ func (c *conn) handleHeaderBlock(f frame) error {
 		if f.flags&flagEndHeaders != 0 {
 			return c.role.handleFrame(f)
 		}
-		c.blockStreamID, c.blockFlags, c.continuations = f.id, f.flags, 0
+		c.headerBlockStreamID, c.blockFlags, c.continuations = f.id, f.flags, 0
 		c.block = append(c.block[:0], f.body...)
 		return nil
 	}
-	if c.blockStreamID == 0 {
+	if c.headerBlockStreamID == 0 {
 		return connError{codeProtocol, "CONTINUATION without HEADERS"}
 	}
 	if len(c.block)+len(f.body) > maxBlockSize {
@@ -124,7 +124,7 @@ func (c *conn) handleHeaderBlock(f frame) error {
 	if f.flags&flagEndHeaders == 0 {
 		return nil
 	}
-	whole := frame{kind: frameHeaders, flags: c.blockFlags | flagEndHeaders, id: c.blockStreamID, body: c.block}
-	c.blockStreamID, c.block = 0, nil
+	whole := frame{kind: frameHeaders, flags: c.blockFlags | flagEndHeaders, id: c.headerBlockStreamID, body: c.block}
+	c.headerBlockStreamID, c.block = 0, nil
 	return c.role.handleFrame(whole)
 }

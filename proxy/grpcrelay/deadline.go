@@ -6,15 +6,14 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// wheel is a timer wheel for the deadlines and timers of calls. Each slot covers one wheelTick. A time beyond the wheel's range goes into
-// the farthest slot, and is rescheduled when that slot is due.
+// wheel is a timer wheel for the deadlines of calls, and for the timers that the [Handler] sets. Each slot covers one wheelTick. A time
+// beyond the wheel's range goes into the farthest slot, and is rescheduled when that slot is due.
 type wheel struct {
 	tick int64             // the last tick that was handled
 	slot [wheelSlots]*Call // doubly linked lists
 }
 
-// timer is a call's entry in the list of a slot.
-type timer struct {
+type wheelEntry struct {
 	next, prev *Call
 	slot       int32
 	scheduled  bool
@@ -29,29 +28,29 @@ const (
 func (w *wheel) put(c *Call, at int64) {
 	w.remove(c)
 	tick := min(max((at+wheelTick-1)/wheelTick, w.tick+1), w.tick+wheelSlots-1)
-	t := &c.timer
+	t := &c.wheelEntry
 	t.slot, t.scheduled = int32(tick%wheelSlots), true
 	head := w.slot[t.slot]
 	if t.next = head; head != nil {
-		head.timer.prev = c
+		head.wheelEntry.prev = c
 	}
 	w.slot[t.slot] = c
 }
 
 func (w *wheel) remove(c *Call) {
-	t := &c.timer
+	t := &c.wheelEntry
 	if !t.scheduled {
 		return
 	}
 	if t.prev != nil {
-		t.prev.timer.next = t.next
+		t.prev.wheelEntry.next = t.next
 	} else {
 		w.slot[t.slot] = t.next
 	}
 	if t.next != nil {
-		t.next.timer.prev = t.prev
+		t.next.wheelEntry.prev = t.prev
 	}
-	*t = timer{}
+	*t = wheelEntry{}
 }
 
 // advance handles the calls that are due. It unlinks one at a time, because handling a call may end other calls.
@@ -61,17 +60,17 @@ func (w *wheel) advance(now int64) {
 		w.tick = from
 		for c := w.slot[from%wheelSlots]; c != nil; c = w.slot[from%wheelSlots] {
 			w.remove(c)
-			c.handleTimer(now)
+			c.handleDue(now)
 		}
 	}
 	w.tick = max(w.tick, to)
 }
 
-// schedule puts the call on the wheel for its deadline or its timer, whichever is earlier.
+// schedule puts the call on the wheel for its deadline or the handler's timer, whichever is earlier.
 func (c *Call) schedule() {
 	at := c.deadline
-	if at == 0 || c.timerAt != 0 && c.timerAt < at {
-		at = c.timerAt
+	if at == 0 || c.handlerTimerAt != 0 && c.handlerTimerAt < at {
+		at = c.handlerTimerAt
 	}
 	if at == 0 {
 		c.group.wheel.remove(c)
@@ -80,12 +79,12 @@ func (c *Call) schedule() {
 	c.group.wheel.put(c, at)
 }
 
-// handleTimer handles the call's deadline or the handler's timer if it is due, and otherwise reschedules the call.
-func (c *Call) handleTimer(now int64) {
-	if c.ended { // The response is complete, and deadline limits how long the client may still send; see awaitLateData.
+// handleDue handles the call's deadline or the handler's timer if it is due, and otherwise reschedules the call.
+func (c *Call) handleDue(now int64) {
+	if c.ended { // The response is complete, and awaitLateData has set c.deadline anew, for the rest of the request.
 		if now < c.deadline {
 			c.group.wheel.put(c, c.deadline)
-		} else if c.client != nil {
+		} else if !c.isOwnCall() {
 			c.client.endUnfinishedRequest(c)
 		}
 		return
@@ -94,10 +93,10 @@ func (c *Call) handleTimer(now int64) {
 		c.expire()
 		return
 	}
-	if c.timerAt != 0 && now >= c.timerAt {
-		c.timerAt = 0
-		if c.client != nil {
-			c.group.o.Handler.TimerExpired(c)
+	if c.handlerTimerAt != 0 && now >= c.handlerTimerAt {
+		c.handlerTimerAt = 0
+		if !c.isOwnCall() {
+			c.group.options.Handler.TimerExpired(c)
 		}
 	}
 	if !c.ended {
@@ -110,17 +109,17 @@ func (c *Call) expire() {
 	c.expired = true
 	s := status{codes.DeadlineExceeded, "the deadline of the call has passed"}
 	c.cancelForwards(s)
-	if c.headersSent && !c.ended {
+	if responseUnfinished := c.headersSent && !c.ended; responseUnfinished {
 		c.abort(s)
 		return
 	}
-	if handlerMayRespond := c.client != nil && c.dispatched && !c.answered && !c.ended; handlerMayRespond {
-		c.group.o.Handler.DeadlineExceeded(c)
+	if handlerMayRespond := !c.isOwnCall() && c.dispatched && !c.statusDecided && !c.ended; handlerMayRespond {
+		c.group.options.Handler.DeadlineExceeded(c)
 	}
-	if !c.ended && !c.answered {
-		c.respondWithStatus(s, nil)
-	} else if !c.ended && c.headersSent {
-		c.deadline = c.group.now() + int64(time.Second) // The client gets a second to read the handler's response.
+	if stillNoResponse := !c.ended && !c.statusDecided; stillNoResponse {
+		c.respondWithStatus(s)
+	} else if sendingHandlerResponse := !c.ended && c.headersSent; sendingHandlerResponse {
+		c.deadline = c.group.now() + int64(time.Second) // A new deadline, for the client to read the response.
 		c.schedule()
 	}
 }

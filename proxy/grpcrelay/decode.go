@@ -64,7 +64,7 @@ func (d *decoder) decode(block []byte) (*Header, error) {
 		d.hpack.SetMaxStringLength(maxBlockSize)
 		d.cache = make(map[string]*Header)
 	}
-	h := &Header{contentLength: -1, grpcStatus: -1}
+	h := &Header{contentLength: unknownLength, grpcStatus: -1}
 	d.header, d.size, d.key = h, 0, d.key[:0]
 	_, err := d.hpack.Write(block)
 	if err == nil {

@@ -45,11 +45,11 @@ type cachedBlock struct {
 type blockForm uint8
 
 const (
-	formRequest      blockForm = iota // POST, :scheme http
-	formRequestTLS                    // :scheme https
-	formResponse                      // :status 200 and fields
-	formTrailers                      // fields alone
-	formTrailersOnly                  // :status 200, content-type and fields
+	formHTTPRequest blockForm = iota
+	formHTTPSRequest
+	formResponse     // :status 200 and fields
+	formTrailers     // fields alone
+	formTrailersOnly // :status 200, content-type and fields
 )
 
 // Indexes in the static table: RFC 7541, appendix A.
@@ -65,33 +65,35 @@ const (
 	staticCount       = 61
 )
 
+const notSensitive = false // for appendField
+
 func newEncoder() encoder { return encoder{maxSize: tableSize} }
 
 func (e *encoder) appendBlock(b []byte, key blockKey) []byte {
 	if c, ok := e.cache[cacheKey{key.header, key.form}]; ok && c.path == key.path && c.authority == key.authority {
 		return append(b, c.block...)
 	}
-	cacheable := key.header.shared && !e.resize
+	cacheable := key.header.shared && !e.resize // A shared header is reused by many calls.
 	nextNumber, start := e.firstNumber+uint64(len(e.table)), len(b)
 	b = e.appendSizeUpdate(b)
 	h := key.header
 	switch key.form {
-	case formRequest, formRequestTLS:
+	case formHTTPRequest, formHTTPSRequest:
 		b = append(b, 0x80|staticPost)
-		if key.form == formRequestTLS {
+		if key.form == formHTTPSRequest {
 			b = append(b, 0x80|staticHTTPS)
 		} else {
 			b = append(b, 0x80|staticHTTP)
 		}
-		b = e.appendField(b, ":path", key.path, false)
-		b = e.appendField(b, ":authority", key.authority, false)
-		b = e.appendField(b, "te", "trailers", false)
+		b = e.appendField(b, ":path", key.path, notSensitive)
+		b = e.appendField(b, ":authority", key.authority, notSensitive)
+		b = e.appendField(b, "te", "trailers", notSensitive)
 	case formResponse:
 		b = append(b, 0x80|static200)
 	case formTrailersOnly:
 		b = append(b, 0x80|static200)
 		if !hasField(h.fields, "content-type") {
-			b = e.appendField(b, "content-type", grpcContent, false)
+			b = e.appendField(b, "content-type", grpcContent, notSensitive)
 		}
 	}
 	for i := range h.fields {
@@ -116,11 +118,11 @@ func (e *encoder) appendStatus(b []byte, trailersOnly bool, s status) []byte {
 	b = e.appendSizeUpdate(b)
 	if trailersOnly {
 		b = append(b, 0x80|static200)
-		b = e.appendField(b, "content-type", grpcContent, false)
+		b = e.appendField(b, "content-type", grpcContent, notSensitive)
 	}
-	b = e.appendField(b, "grpc-status", codeText(s.code), false)
+	b = e.appendField(b, "grpc-status", codeText(s.code), notSensitive)
 	if s.text != "" {
-		b = e.appendField(b, "grpc-message", escapeMessage(s.text), false)
+		b = e.appendField(b, "grpc-message", escapeMessage(s.text), notSensitive)
 	}
 	return b
 }
@@ -128,7 +130,7 @@ func (e *encoder) appendStatus(b []byte, trailersOnly bool, s status) []byte {
 // appendHTTPStatus appends the header of a response that is not gRPC.
 func (e *encoder) appendHTTPStatus(b []byte, code int) []byte {
 	b = e.appendSizeUpdate(b)
-	return e.appendField(b, ":status", strconv.Itoa(code), false)
+	return e.appendField(b, ":status", strconv.Itoa(code), notSensitive)
 }
 
 // appendTimeoutField appends grpc-timeout. Its value differs in every call, so it does not enter the table.

@@ -14,7 +14,7 @@ type ForwardOptions struct {
 }
 
 // forward is one attempt to get the response to a gRPC [Call]. It is an HTTP/2 stream to a provider (a gRPC server).
-// response.go reads the response.
+// response.go reads the response. Times are in nanoseconds, like Group.now.
 type forward struct {
 	call         *Call
 	provider     *Provider
@@ -43,11 +43,11 @@ type forward struct {
 func (c *Call) Forward(p *Provider, o ForwardOptions) error {
 	slot := 0
 	switch {
-	case c.ended || c.answered || c.headersSent || c.expired:
+	case c.ended || c.statusDecided || c.headersSent || c.expired:
 		return ErrCallEnded
 	case p.FreeStreams() == 0:
 		return ErrNotReady
-	case c.bodyOffset > 0 || c.refusal.text != "":
+	case c.bodyOffset > 0 || c.refusal.text != "": // Part of the request was discarded.
 		return ErrRequestDropped
 	case c.forwards[0] != nil:
 		if slot = 1; !c.buffered || c.forwards[1] != nil {
@@ -57,32 +57,31 @@ func (c *Call) Forward(p *Provider, o ForwardOptions) error {
 	g := c.group
 	f := reuse(&g.spareForwards)
 	f.call, f.provider, f.data, f.startedAt = c, p, o.Data, g.now()
-	f.sendWindow, f.recvWindow = p.initialWindow, int64(g.o.StreamWindow)/2
+	f.sendWindow, f.recvWindow = p.initialWindow, int64(g.providerStreamWindow())
 	c.forwards[slot] = f
-	c.handlerDecided = true
-	p.add(f)
+	c.handlerDecided = true // During Handler.Forwarded, this tells finish that the handler has retried.
+	p.openStream(f)
 	f.sentDeadline = c.deadline
-	f.start(o)
-	f.pump(false)
+	f.sendRequestHeader(o)
+	f.pump(allFrames)
 	return nil
 }
 
-// start sends the header of the request.
-func (f *forward) start(o ForwardOptions) {
+func (f *forward) sendRequestHeader(o ForwardOptions) {
 	c, p := f.call, f.provider
-	key := blockKey{header: c.header, path: c.header.path, authority: cmp.Or(p.o.Authority, c.header.authority)}
+	block := blockKey{header: c.header, path: c.header.path, authority: cmp.Or(p.o.Authority, c.header.authority)}
 	if o.Path != "" {
-		key.path = o.Path
+		block.path = o.Path
 	}
 	if p.o.Rewrite != nil {
-		key.header, key.path = p.o.Rewrite(key.header, key.path)
+		block.header, block.path = p.o.Rewrite(block.header, block.path)
 	}
 	if p.o.TLS {
-		key.form = formRequestTLS
+		block.form = formHTTPSRequest
 	}
 	f.offset = p.outputOffset()
 	at := p.beginHeaders()
-	p.out = p.enc.appendBlock(p.out, key)
+	p.out = p.enc.appendBlock(p.out, block)
 	if f.sentDeadline != 0 {
 		p.out = p.enc.appendTimeoutField(p.out, time.Duration(f.sentDeadline-f.startedAt))
 	}
@@ -134,10 +133,10 @@ func (f *forward) pump(oneFrame bool) {
 
 func (f *forward) setWaiting(w bool) { f.waiting = w }
 
-// returnWindow lets the provider send n more bytes on the stream. Small amounts are batched into one WINDOW_UPDATE.
-func (f *forward) returnWindow(n int) {
+// returnStreamWindow lets the provider send n more bytes on the stream. Small amounts are batched into one WINDOW_UPDATE.
+func (f *forward) returnStreamWindow(n int) {
 	f.consumed += int64(n)
-	if f.responseEnded || f.consumed < int64(f.call.group.o.StreamWindow)/8 || f.provider.closed {
+	if f.responseEnded || f.consumed < int64(f.call.group.options.StreamWindow)/8 || f.provider.closed {
 		return
 	}
 	f.provider.markDirty()
@@ -151,7 +150,6 @@ func (f *forward) fail(s status, code errorCode) {
 	f.cancel(code, Outcome{Code: s.code, Text: s.text})
 }
 
-// cancel resets the stream, and finishes the forward.
 func (f *forward) cancel(code errorCode, o Outcome) {
 	if f.ended {
 		return
@@ -183,33 +181,33 @@ func (f *forward) finish(o Outcome, providerTrailers *Header) {
 	} else {
 		c.forwards[1] = nil
 	}
-	streamingResponse := c.headersSent && !c.answered
+	streamingResponse := c.headersSent && !c.statusDecided
 	o.Provider, o.Data = p, f.data
 	o.ResponseStarted = c.headersSent
 	o.Sent = p.mayHaveSent(f.offset)
 	o.Unprocessed = o.Unprocessed || !o.Sent
 	o.Took = time.Duration(c.group.now() - f.startedAt)
 	c.handlerDecided = false
-	if c.client != nil {
-		c.group.o.Handler.Forwarded(c, o)
+	if !c.isOwnCall() {
+		c.group.options.Handler.Forwarded(c, o)
 	} else {
-		p.ownCalls-- // An [OwnCall] has no client.
+		p.ownCalls--
 		c.unprocessed = o.Unprocessed
 	}
 	switch {
-	case c.ended || c.answered:
+	case c.ended || c.statusDecided: // The result is not needed.
 	case streamingResponse && o.Cancelled: // The canceller also ends the call.
 	case streamingResponse && providerTrailers == nil:
 		c.abort(status{o.Code, o.Text})
 	case streamingResponse:
-		c.respondWithStatus(status{o.Code, o.Text}, providerTrailers)
-	case c.handlerDecided || o.Cancelled:
+		c.respondWithTrailers(status{o.Code, o.Text}, providerTrailers)
+	case c.handlerDecided || o.Cancelled: // The handler has retried or called Hold, or the canceller ends the call.
 	case o.Code == codes.OK && c.buffered:
 		c.passResponse(f, providerTrailers)
 	case o.Code == codes.OK: // trailers-only, of a stream without responses
-		c.respondWithStatus(status{}, providerTrailers)
+		c.respondWithTrailers(status{}, providerTrailers)
 	case c.forwards[0] == nil && c.forwards[1] == nil: // A failure, and no other attempt can still succeed.
-		c.respondWithStatus(status{o.Code, o.Text}, providerTrailers)
+		c.respondWithTrailers(status{o.Code, o.Text}, providerTrailers)
 	}
 	c.updateCharge()
 	c.group.endedForwards = append(c.group.endedForwards, f)
@@ -218,9 +216,9 @@ func (f *forward) finish(o Outcome, providerTrailers *Header) {
 
 // passResponse sends the response of a buffered call to the client.
 func (c *Call) passResponse(f *forward, providerTrailers *Header) {
-	c.answered = true
+	c.statusDecided = true
 	c.cancelForwards(status{codes.Canceled, "another endpoint answered first"})
-	if c.client == nil {
+	if c.isOwnCall() {
 		c.finishOwnCall(Response{Message: f.response[prefixSize:]})
 		return
 	}
@@ -228,5 +226,5 @@ func (c *Call) passResponse(f *forward, providerTrailers *Header) {
 	c.response, f.response, c.responseSent = f.response, c.response, 0
 	c.client.responseBytes += len(c.response)
 	c.trailers = trailers{ready: true, header: providerTrailers}
-	c.pump(false)
+	c.pump(allFrames)
 }

@@ -19,6 +19,7 @@ const (
 )
 
 const (
+	noFlags        = 0
 	flagEndStream  = 0x1 // DATA, HEADERS
 	flagAck        = 0x1 // SETTINGS, PING
 	flagEndHeaders = 0x4
@@ -38,6 +39,7 @@ const (
 	preface             = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 	frameHeaderSize     = 9
 	maxFrame            = 16384 // the minimum that every peer must accept, and our own limit
+	minFrameSizeSetting = maxFrame
 	maxFrameSizeSetting = 1<<24 - 1
 	maxWindow           = 1<<31 - 1
 	maxStreamID         = 1<<31 - 1

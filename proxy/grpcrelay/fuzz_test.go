@@ -118,7 +118,7 @@ func (l *ledger) settle(client *end, cl *Client, ends [2]*end) {
 	l.does = nil
 	wasClosed := cl.closed
 	cl.Ended(nil)
-	if have := cl.recvWindow + cl.consumed; !wasClosed && have != int64(client.g.o.ConnWindow) {
+	if have := cl.recvWindow + cl.consumed; !wasClosed && have != int64(client.g.options.ConnWindow) {
 		l.t.Fatalf("of the connection's window %d are left", have)
 	}
 	if len(l.calls) != 0 || cl.requestBytes != 0 || cl.responseBytes != 0 || cl.activeCalls != 0 || len(cl.streams) != 0 {

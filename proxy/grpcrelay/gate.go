@@ -57,7 +57,7 @@ func (c *Call) admit() bool {
 	a := c.client.gate.Admit(c.header)
 	c.destination, c.source, c.release = a.Destination, a.Source, a.Release
 	if a.Code != codes.OK {
-		c.respondWithStatus(status{a.Code, a.Text}, nil)
+		c.respondWithStatus(status{a.Code, a.Text})
 		return false
 	}
 	if c.header.hasProxyFields || a.ForwardedFor != "" {
@@ -75,8 +75,8 @@ func (cl *Client) reportTooLarge(authority, path string) {
 	}
 }
 
-// Repeats reports whether a gate can use h as the key for caching its decision: the header is small, and later calls with the same fields
-// will probably have the same *Header.
+// Repeats reports whether h is small, and later calls with the same fields will probably get the same *Header. If so, a gate can cache its
+// decision under h.
 func (h *Header) Repeats() bool {
 	const small = 1 << 10
 	return h.shared && h.size <= small
@@ -97,10 +97,11 @@ func (h *Header) Forwarded() (f forwarded.Fields) {
 func (h *Header) withForwardedFor(chain string) *Header {
 	out := *h
 	out.shared = false
+	trusted := chain != ""
 	out.fields = slices.DeleteFunc(slices.Clone(h.fields), func(f hpack.HeaderField) bool {
-		return !forwarded.Passes(f.Name, chain != "")
+		return !forwarded.Passes(f.Name, trusted)
 	})
-	if chain == "" {
+	if !trusted {
 		return &out
 	}
 	for i, f := range out.fields {
@@ -122,14 +123,15 @@ func (h *Header) With(fields forwarded.Edits) *Header {
 	return h
 }
 
-// edited returns a copy with the changes of an [Admission].
+// edited returns a changed copy.
 func (h *Header) edited(edits forwarded.Edits, path string) *Header {
 	out := *h
 	out.shared = false
 	if path != "" {
 		out.path, out.buffered = path, bufferingUnknown
 	}
-	out.fields = slices.DeleteFunc(slices.Clone(h.fields), func(f hpack.HeaderField) bool { return edits.Replace(f.Name) })
+	isReplaced := func(f hpack.HeaderField) bool { return edits.Replace(f.Name) }
+	out.fields = slices.DeleteFunc(slices.Clone(h.fields), isReplaced)
 	for name, value := range edits.Added {
 		out.fields = append(out.fields, hpack.HeaderField{Name: strings.ToLower(name), Value: value})
 	}

@@ -5,7 +5,7 @@ import "time"
 // Group forwards calls from client connections to provider (gRPC server) connections. One event loop drives it, and it must not be used
 // concurrently. A turn is one iteration of that loop, and ends with [Group.Flush].
 type Group struct {
-	o         Options
+	options   Options
 	start     time.Time
 	turnTime  int64 // The cache of now; 0 until this turn has read the clock.
 	lastSweep int64
@@ -42,7 +42,7 @@ func (g *Group) Stats() Stats { return g.stats }
 func NewGroup(o Options) *Group {
 	o = o.withDefaults()
 	return &Group{
-		o: o, start: time.Now(), meters: newMeters(o.Budget),
+		options: o, start: time.Now(), meters: newMeters(o.Budget),
 		interned: make(internedHeaders), clients: make(map[*Client]struct{}), draining: make(map[*Client]struct{}), providers: make(map[*Provider]struct{}),
 		handovers: make(map[*Client]struct{}), aged: agedClients{since: make(map[*Client]int64)},
 	}
@@ -51,8 +51,8 @@ func NewGroup(o Options) *Group {
 // LimitMessages replaces Options.MaxRequest and MaxResponse for new messages. It makes sure that a client connection can
 // buffer at least two such messages.
 func (g *Group) LimitMessages(size int) {
-	g.o.MaxRequest, g.o.MaxResponse = size, size
-	g.o.MaxRequestBytes, g.o.MaxResponseBytes = max(g.o.MaxRequestBytes, 2*size), max(g.o.MaxResponseBytes, 2*size)
+	g.options.MaxRequest, g.options.MaxResponse = size, size
+	g.options.MaxRequestBytes, g.options.MaxResponseBytes = max(g.options.MaxRequestBytes, 2*size), max(g.options.MaxResponseBytes, 2*size)
 }
 
 // now returns the time of this turn, in nanoseconds since g.start. The clock is read at most once a turn.
@@ -67,7 +67,7 @@ func (g *Group) now() int64 {
 // It calls Handler.EndTurn, and then gives each connection that has something to send one Write.
 func (g *Group) Flush() {
 	for flushed := 0; ; {
-		g.o.Handler.EndTurn()
+		g.options.Handler.EndTurn()
 		if flushed == len(g.dirty) {
 			break
 		}

@@ -49,15 +49,15 @@ type HandoverState uint8
 const (
 	HandoverWaiting   HandoverState = iota // calls are open
 	HandoverReady                          // [Client.Save] may be called
-	HandoverStreaming                      // an open call is a stream, and might run forever
+	HandoverStreaming                      // an open call is a streaming RPC, and might run forever
 	HandoverClosing                        // the connection is closed, or is being drained
 )
 
 const (
 	// maxHold bounds how long new calls wait for an open call with a deadline.
 	maxHold = 2500 * time.Millisecond
-	// streamAfter is the age at which a call counts as an endless stream, if it has no timeout or one above maxAwaitedTimeout.
-	streamAfter = time.Second
+	// streamingAge is the age at which a call counts as a streaming RPC, if it has no timeout or one above maxAwaitedTimeout.
+	streamingAge = time.Second
 	// maxAwaitedTimeout is the longest timeout of a call whose end is worth waiting for.
 	maxAwaitedTimeout = time.Minute
 	// maxHeldBytes bounds the frames that are held back for one connection.
@@ -104,9 +104,9 @@ func (cl *Client) HandoverState() HandoverState {
 	switch {
 	case cl.closed || cl.drain != notDraining:
 		return HandoverClosing
-	case len(cl.streams) == 0 && cl.blockStreamID == 0 && len(cl.out) == 0:
+	case len(cl.streams) == 0 && cl.headerBlockStreamID == 0 && len(cl.out) == 0:
 		return HandoverReady
-	case cl.hasEndlessCall:
+	case cl.hasStreamingRPC:
 		return HandoverStreaming
 	}
 	return HandoverWaiting
@@ -115,14 +115,14 @@ func (cl *Client) HandoverState() HandoverState {
 // handoverStep starts holding back new calls, or stops doing so if an open call is slow.
 func (cl *Client) handoverStep() {
 	slow := false
-	cl.hasEndlessCall = false
+	cl.hasStreamingRPC = false
 	for _, c := range cl.streams {
 		age := time.Duration(cl.group.now() - c.startedAt)
 		if timeout := time.Duration(c.deadline - c.startedAt); c.deadline != 0 && timeout <= maxAwaitedTimeout {
-			// A held call first waits for c, and may then take as long as c. Both must fit into its timeout, so c may use only 45 %.
+			// A held call first waits for c, and may then take as long as c. Both must fit into 90 % of its timeout, so c gets 45 %.
 			slow = slow || age > min(timeout*9/20, maxHold)
-		} else if age > streamAfter {
-			slow, cl.hasEndlessCall = true, true
+		} else if age > streamingAge {
+			slow, cl.hasStreamingRPC = true, true
 		}
 	}
 	if slow {
@@ -135,7 +135,7 @@ func (cl *Client) handoverStep() {
 // hold holds back f if it belongs to a new call, and reports whether it did. Open calls still get their frames.
 func (cl *Client) hold(f frame) bool {
 	switch {
-	case cl.blockStreamID != 0: // a header block that began before must be completed
+	case cl.headerBlockStreamID != 0: // a header block that began before must be completed
 		return false
 	case f.id <= cl.highestStreamID:
 		if f.kind == frameHeaders { // HPACK blocks must be decoded in order, so the held blocks go first.
@@ -179,7 +179,7 @@ func (cl *Client) Save() SavedClient {
 	s := SavedClient{
 		Preface: cl.prefaceReceived, GotSettings: cl.gotSettings, LastStreamID: cl.highestStreamID,
 		SendWindow: cl.sendWindow, SendStreamWindow: cl.initialWindow,
-		RecvWindow: cl.recvWindow, RecvStreamWindow: cl.group.o.StreamWindow, Consumed: cl.consumed,
+		RecvWindow: cl.recvWindow, RecvStreamWindow: cl.group.options.StreamWindow, Consumed: cl.consumed,
 		DecoderTable: cl.dec.table(), EncoderSize: cl.enc.maxSize, EncoderResize: cl.enc.resize, EncoderLowest: cl.enc.lowestMaxSize,
 		Input: slices.Concat(cl.held.frames, cl.partial), HeldFor: cl.heldFor(),
 	}
@@ -199,7 +199,7 @@ func (g *Group) RestoreClient(w Writer, s SavedClient) *Client {
 	for _, r := range s.Closed {
 		cl.recordClosed(r.ID, closeReason(r.Reason))
 	}
-	if s.RecvStreamWindow != g.o.StreamWindow {
+	if s.RecvStreamWindow != g.options.StreamWindow {
 		cl.announceStreamWindow()
 	}
 	if err := cl.dec.restore(s.DecoderTable); err != nil {

@@ -178,7 +178,7 @@ func TestAStreamPreventsAHandover(t *testing.T) {
 	client.open(1)
 	client.send()
 	cl.PrepareHandover()
-	client.pass(2 * streamAfter)
+	client.pass(2 * streamingAge)
 	if state := cl.HandoverState(); state != HandoverStreaming {
 		t.Errorf("state %d", state)
 	}

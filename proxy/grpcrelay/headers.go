@@ -61,7 +61,7 @@ const (
 // NewHeader makes a header for [Provider.Call], which may be used for any number of calls. Names must be lower case, and
 // the values of -bin fields must be in base64.
 func NewHeader(path string, fields ...hpack.HeaderField) *Header {
-	h := &Header{method: "POST", path: path, contentLength: -1, grpcStatus: -1, isGRPC: true, shared: true}
+	h := &Header{method: "POST", path: path, contentLength: unknownLength, grpcStatus: -1, isGRPC: true, shared: true}
 	if !hasField(fields, "content-type") {
 		h.fields = append(h.fields, hpack.HeaderField{Name: "content-type", Value: grpcContent})
 	}
@@ -70,6 +70,10 @@ func NewHeader(path string, fields ...hpack.HeaderField) *Header {
 }
 
 const grpcContent = "application/grpc"
+
+const unknownLength = -1 // No content-length.
+
+func (h *Header) hasGRPCStatus() bool { return h.grpcStatus >= 0 }
 
 // Path returns the method: /package.Service/Method.
 func (h *Header) Path() string { return h.path }

@@ -13,11 +13,11 @@ import (
 // Each use of memory, such as calls or unsent output, has a share of the budget. Memory is "scarce" for a use that has exhausted its share.
 
 const (
-	// callOverhead is the memory of a call without its buffers and its header: the call, a forward, and the handler's state.
+	// callOverhead is the memory of a call without its buffers and its header: the Call, one attempt at a server, and the handler's state.
 	callOverhead = 1 << 10
 	// smallResponse is the size up to which a response is never refused.
 	smallResponse = 1 << 10
-	// maxOverallocation is how many times larger than its content a buffer may be. extend allocates ahead for a message of known length.
+	// maxOverallocation is how many times larger than its content a buffer may be. appendIfFits allocates ahead if the length is known.
 	maxOverallocation = 8
 
 	// While memory for unsent output (budget.Backlog) is scarce, these replace Options.SendBuffer and, for clients, Options.MaxBacklog.
@@ -29,24 +29,25 @@ const (
 
 // meters charge a group's memory to the budget.
 type meters struct {
-	calls     budget.Meter
-	essential budget.Meter // The reserve for EMQX's hooks. Options.Essential calls use it if they do not fit otherwise.
-	backlogs  budget.Meter // Only its Scarce method is used. The event loop charges unsent output.
+	calls       budget.Meter
+	hookReserve budget.Meter // For essential EMQX hooks (see Options.Essential), if they do not fit otherwise.
+	backlogs    budget.Meter // Only its Scarce method is used. The event loop charges unsent output.
 }
 
 func newMeters(b *budget.Budget) meters {
-	return meters{calls: b.Meter(budget.Call), essential: b.Meter(budget.Hook), backlogs: b.Meter(budget.Backlog)}
+	return meters{calls: b.Meter(budget.Call), hookReserve: b.Meter(budget.Hook), backlogs: b.Meter(budget.Backlog)}
 }
 
+// settle gives back what the meters have charged in advance.
 func (m *meters) settle() {
 	m.calls.Settle()
-	m.essential.Settle()
+	m.hookReserve.Settle()
 	m.backlogs.Settle()
 }
 
 func (c *Call) meter() *budget.Meter {
-	if c.essential {
-		return &c.group.meters.essential
+	if c.usesReserve {
+		return &c.group.meters.hookReserve
 	}
 	return &c.group.meters.calls
 }
@@ -71,25 +72,27 @@ func (c *Call) updateCharge() {
 	c.charged = size
 }
 
-// tryCharge charges n more bytes if they fit, and reports whether they do. An essential call falls back to the reserve for hooks.
+// tryCharge charges n more bytes if they fit, and reports whether they do. An essential hook call falls back to hookReserve.
 func (c *Call) tryCharge(n int) bool {
 	g := c.group
 	if c.meter().Take(n) {
 		c.charged += n
 		return true
 	}
-	if !c.essential && g.o.Essential != nil && g.o.Essential(c.header.path) && g.meters.essential.Take(c.charged+n) {
+	if !c.usesReserve && g.options.Essential != nil && g.options.Essential(c.header.path) && g.meters.hookReserve.Take(c.charged+n) {
 		g.meters.calls.Add(-c.charged)
-		c.essential = true
+		c.usesReserve = true
 		c.charged += n
 		return true
 	}
 	return false
 }
 
-// extend appends b to one of the call's buffers. It returns false if the buffer would have to grow beyond guaranteedSize, and the budget
+const noExemption = 0
+
+// appendIfFits appends b to one of the call's buffers. It returns false if the buffer would have to grow beyond exemptSize, and the budget
 // has no capacity for that.
-func (c *Call) extend(buffer *[]byte, b []byte, guaranteedSize int) bool {
+func (c *Call) appendIfFits(buffer *[]byte, b []byte, exemptSize int) bool {
 	old := *buffer
 	need := len(old) + len(b)
 	if need <= cap(old) {
@@ -100,7 +103,7 @@ func (c *Call) extend(buffer *[]byte, b []byte, guaranteedSize int) bool {
 	if announced := announcedSize(old, b); c.buffered && announced >= need {
 		size = min(announced, maxOverallocation*need)
 	}
-	if size > guaranteedSize && !c.tryCharge(size-cap(old)) {
+	if size > exemptSize && !c.tryCharge(size-cap(old)) {
 		return false
 	}
 	*buffer = append(append(make([]byte, 0, size), old...), b...)
@@ -141,11 +144,11 @@ func (c *Call) shrink() {
 	c.updateCharge()
 }
 
-// awaitLateData handles a call that was answered while the client is still sending its request. RST_STREAM would make EMQX lose other
-// calls, so the stream stays open. The rest of the request will be dropped, so the call's buffers and header are freed now.
+// awaitLateData handles a call that was answered while the client is still sending its request. EMQX's gRPC client mishandles
+// RST_STREAM, so the stream stays open if memory allows. The rest of the request will be dropped, so the buffers and header are freed now.
 func (c *Call) awaitLateData() {
 	cl := c.client
-	c.body, c.header = c.body[:0], responseHeader // the client's header may be large
+	c.body, c.header = c.body[:0], responseHeader // A placeholder: the client's header may be large.
 	c.shrink()
 	if c.meter().Scarce() && len(cl.streams)-cl.activeCalls > scarceLateStreams {
 		cl.endUnfinishedRequest(c)
@@ -158,9 +161,9 @@ func (c *Call) awaitLateData() {
 // sendBuffer returns how much DATA a connection may queue beyond what its socket takes.
 func (g *Group) sendBuffer() int {
 	if g.meters.backlogs.Scarce() {
-		return min(g.o.SendBuffer, scarceSendBuffer)
+		return min(g.options.SendBuffer, scarceSendBuffer)
 	}
-	return g.o.SendBuffer
+	return g.options.SendBuffer
 }
 
 func (g *Group) spareBufferSizeLimit() int {

@@ -24,7 +24,7 @@ type Options struct {
 	// request is complete, and the client gets either a complete valid response or a status. The methods must be unary.
 	// Nil: none. The result is cached for requests with the same header.
 	Buffered func(path string) bool
-	// MaxRequest and MaxResponse bound the buffered messages, including their prefix. Default 4 MiB each. A larger response counts as a
+	// MaxRequest and MaxResponse bound each buffered message, including its prefix. Default 4 MiB each. A larger response counts as a
 	// failure of the provider. The handler can still respond to a request that exceeds MaxRequest, MaxCalls or MaxRequestBytes; see
 	// Call.Refused. If it does not, the client gets RESOURCE_EXHAUSTED.
 	MaxRequest, MaxResponse int
@@ -38,7 +38,7 @@ type Options struct {
 	RetryBuffer int
 	// MaxCalls bounds the calls of a client connection. More get RESOURCE_EXHAUSTED. Default 16384.
 	MaxCalls int
-	// MaxRequestBytes and MaxResponseBytes bound what is buffered for a client connection. Calls beyond them get
+	// MaxRequestBytes and MaxResponseBytes bound the total that is buffered for a client connection. Calls beyond them get
 	// RESOURCE_EXHAUSTED. Default 32 MiB each.
 	MaxRequestBytes, MaxResponseBytes int
 	// StreamWindow and ConnWindow are the flow-control windows for clients. Defaults 1 MiB and 16 MiB. Providers get
@@ -114,7 +114,7 @@ type Handler interface {
 	EndTurn()
 }
 
-// Outcome is the result of a forward, which is one attempt to have a provider answer a call.
+// Outcome is the result of one attempt to have a provider answer a call.
 type Outcome struct {
 	Provider *Provider
 	Data     any // from ForwardOptions
@@ -137,10 +137,10 @@ type Outcome struct {
 	Abandoned bool
 	// ResponseStarted: the client has received a part of the response, so no other provider can be tried.
 	ResponseStarted bool
-	// Cancelled: mqedge ended the forward, because the call was answered otherwise, was cancelled by the client, or
+	// Cancelled: mqedge ended the attempt, because the call was answered otherwise, was cancelled by the client, or
 	// reached its deadline.
 	Cancelled bool
-	// OverBudget: mqedge ended the forward, because it had no memory for the response.
+	// OverBudget: mqedge ended the attempt, because it had no memory for the response.
 	OverBudget bool
 	Took       time.Duration
 }

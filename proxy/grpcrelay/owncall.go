@@ -27,7 +27,7 @@ type Response struct {
 	Took        time.Duration
 }
 
-// Call sends o to the provider. It does not involve the handler.
+// Call sends o to the provider. The result goes to o.Done, not to the group's [Handler].
 func (p *Provider) Call(o OwnCall) error {
 	g := p.group
 	if p.FreeStreams() == 0 {
@@ -35,11 +35,12 @@ func (p *Provider) Call(o OwnCall) error {
 	}
 	c := reuse(&g.spareCalls)
 	c.group, c.header, c.startedAt, c.done = g, o.Header, g.now(), o.Done
-	c.buffered, c.replayable, c.dispatched, c.requestEnded, c.missingBytes = true, true, true, true, -1
+	c.buffered, c.replayable, c.requestEnded = true, true, true // The whole request is in c.body.
+	c.dispatched, c.missingBytes = true, unknownLength
 	var prefix [prefixSize]byte
 	binary.BigEndian.PutUint32(prefix[1:], uint32(len(o.Message)))
 	c.body = append(append(c.body[:0], prefix[:]...), o.Message...)
-	c.updateCharge() // Even beyond the budget: the caller has already decided to keep the message.
+	c.updateCharge() // Charge the memory budget even if it is full, because the caller has already decided to keep the message.
 	if o.Timeout > 0 {
 		c.deadline = g.now() + int64(o.Timeout)
 	}
@@ -51,7 +52,7 @@ func (c *Call) finishOwnCall(response Response) {
 	if c.ended {
 		return
 	}
-	c.ended, c.answered = true, true
+	c.ended, c.statusDecided = true, true
 	c.group.wheel.remove(c)
 	response.Took = c.Took()
 	if c.done != nil {

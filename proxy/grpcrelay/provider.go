@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Provider is a connection to a gRPC server, with mqedge as the HTTP/2 client. Each of its streams is a [forward] of a call. The event loop
-// calls Receive, Resume and Ended. Times are in nanoseconds, like Group.now.
+// Provider is an HTTP/2 connection to a gRPC server, which is also called provider or endpoint. Each of its streams is a [forward], one
+// attempt of a call. The event loop calls Receive, Resume and Ended. Times are in nanoseconds, like Group.now.
 type Provider struct {
 	conn
 	o          ProviderOptions
@@ -24,8 +24,8 @@ type Provider struct {
 
 	lastReceived int64
 	pingAt       int64
-	pings        int  // PINGs sent since the last frame of a response.
-	unresponsive bool // see Unresponsive
+	pings        int // PINGs sent since the last frame of a response.
+	unresponsive bool
 }
 
 // ProviderOptions configure a connection to a provider.
@@ -45,9 +45,11 @@ var ErrGoAway = errors.New("grpcrelay: the connection was closed with GOAWAY")
 // ErrUnresponsive describes a connection that is [Provider.Unresponsive].
 var ErrUnresponsive = errors.New("the endpoint did not acknowledge a PING")
 
-// maxPingWait is how long a PING may stay unacknowledged before the connection and its calls fail. It is long, because a single-threaded
-// server cannot answer while it computes. Together with the default PingAfter, it equals the 60 s of nginx's grpc_read_timeout.
-const maxPingWait = 50 * time.Second
+// An unacknowledged PING stops new calls after Options.PingTimeout, and fails the open calls after pingFailAfter. That is long, because a
+// single-threaded server cannot answer while it computes. With the default PingAfter, it adds up to the 60 s of nginx's grpc_read_timeout.
+const pingFailAfter = 50 * time.Second
+
+func (g *Group) providerStreamWindow() int { return g.options.StreamWindow / 2 }
 
 // Provider adds a dialled connection to the group.
 func (g *Group) Provider(w Writer, o ProviderOptions) *Provider {
@@ -61,8 +63,8 @@ func (g *Group) Provider(w Writer, o ProviderOptions) *Provider {
 	p.out = append(p.out, preface...)
 	p.out = appendFrameHeader(p.out, 12, frameSettings, 0, 0)
 	p.out = appendSetting(p.out, settingEnablePush, 0)
-	p.out = appendSetting(p.out, settingInitialWindowSize, uint32(g.o.StreamWindow/2))
-	if more := g.o.ConnWindow - initialWindow; more > 0 {
+	p.out = appendSetting(p.out, settingInitialWindowSize, uint32(g.providerStreamWindow()))
+	if more := g.options.ConnWindow - initialWindow; more > 0 {
 		p.out = appendWindowUpdate(p.out, 0, int64(more))
 	}
 	return p
@@ -80,7 +82,7 @@ func (p *Provider) FreeStreams() int {
 		return 0
 	}
 	n := int(p.maxStreams) - len(p.streams)
-	if n <= 0 || p.backlog >= p.group.o.MaxBacklog/4 {
+	if n <= 0 || p.backlog >= p.group.options.MaxBacklog/4 {
 		p.wasFull = true
 		return 0
 	}
@@ -122,15 +124,14 @@ func (p *Provider) closeIfIdle() {
 	}
 }
 
-// add opens a stream for a forward.
-func (p *Provider) add(f *forward) {
+func (p *Provider) openStream(f *forward) {
 	if len(p.streams) == 0 {
 		p.lastReceived = p.group.now() // silence counts from here
 	}
 	f.id = p.nextID
 	p.nextID += 2
 	p.streams[f.id] = f
-	if f.call.client == nil {
+	if f.call.isOwnCall() {
 		p.ownCalls++
 	}
 	if p.nextID > maxStreamID-2 {
@@ -141,7 +142,7 @@ func (p *Provider) add(f *forward) {
 
 // capacityFreed is called when a stream has ended or the backlog has shrunk.
 func (p *Provider) capacityFreed() {
-	if p.wasFull && len(p.streams) < int(p.maxStreams) && p.backlog < p.group.o.MaxBacklog/4 && p.Ready() {
+	if p.wasFull && len(p.streams) < int(p.maxStreams) && p.backlog < p.group.options.MaxBacklog/4 && p.Ready() {
 		p.wasFull = false
 		p.changed()
 	}
@@ -186,7 +187,7 @@ func (p *Provider) handleFrame(f frame) error {
 		if p.windowGrew {
 			p.windowGrew = false
 			for _, s := range sortedStreams(p.streams) {
-				s.pump(false)
+				s.pump(allFrames)
 			}
 		}
 		if f.flags&flagAck == 0 {
@@ -228,7 +229,7 @@ func (p *Provider) handleData(f frame) error {
 	}
 	// Return the connection's window at once, so that one client that does not read does not hold up the others.
 	// Options.MaxResponseBytes and the windows of streams bound the memory.
-	p.returnWindow(size)
+	p.returnConnWindow(size)
 	s, err := p.stream(f)
 	if s == nil {
 		return err
@@ -248,7 +249,7 @@ func (p *Provider) handleReset(f frame) error {
 	}
 	code := errorCode(binary.BigEndian.Uint32(f.body))
 	st := fromReset(code)
-	if code == codeCancel && s.sentDeadline != 0 && p.group.now()+wheelTick >= s.sentDeadline {
+	if code == codeCancel && s.sentDeadline != 0 && p.group.now()+wheelTick >= s.sentDeadline { // The server has probably timed the call out.
 		st.code = codes.DeadlineExceeded
 	}
 	s.responseEnded, s.requestEnded = true, true // the stream is closed, so it cannot be reset
@@ -271,7 +272,7 @@ func (p *Provider) handleWindowUpdate(f frame) error {
 	if s.sendWindow += n; s.sendWindow > maxWindow {
 		return streamError{f.id, codeFlowControl, "the window of the stream overflows"}
 	}
-	s.pump(false)
+	s.pump(allFrames)
 	return nil
 }
 
@@ -334,7 +335,7 @@ func (p *Provider) closeStreams() {
 // sweep runs about once a second. It pings a provider that is silent although it has calls. After two PINGs without a response to any call,
 // it pings only rarely, because a grpc-go server closes a connection that sends too many PINGs.
 func (p *Provider) sweep() {
-	now, pingAfter := p.group.now(), int64(p.group.o.PingAfter)
+	now, pingAfter := p.group.now(), int64(p.group.options.PingAfter)
 	if p.closed {
 		return
 	}
@@ -344,9 +345,9 @@ func (p *Provider) sweep() {
 	switch {
 	case !p.gotSettings && now-p.openedAt > int64(settingsTimeout):
 		p.fail(connError{codeSettingsTimeout, "the endpoint sent no SETTINGS"})
-	case p.awaitsPingAck && now-p.pingAt > int64(maxPingWait):
+	case p.awaitsPingAck && now-p.pingAt > int64(pingFailAfter):
 		p.fail(connError{codeNoError, ErrUnresponsive.Error()})
-	case p.awaitsPingAck && now-p.pingAt > int64(p.group.o.PingTimeout):
+	case p.awaitsPingAck && now-p.pingAt > int64(p.group.options.PingTimeout):
 		p.unresponsive = true
 		p.Drain()
 	case p.gotSettings && !p.awaitsPingAck && silent && mayPing:

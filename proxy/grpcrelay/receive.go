@@ -14,8 +14,7 @@ func (c *conn) Receive(b []byte) {
 }
 
 // receive splits b into frames, and handles each complete frame. A frame that lies wholly in b is handled in place, without a copy. A frame
-// that spans several reads is collected in c.partial. For example, if b holds two and a half frames, receive handles two frames and keeps
-// the half until the next call completes it.
+// that spans several reads is collected in c.partial.
 func (c *conn) receive(b []byte) error {
 	for len(b) > 0 && !c.closed {
 		if c.partial == nil {
@@ -75,7 +74,7 @@ func (c *conn) receiveFrame(f frame) error {
 	if c.intercept != nil && c.gotSettings && (c.intercept(f) || c.closed) {
 		return nil
 	}
-	if c.blockStreamID != 0 && (f.kind != frameContinuation || f.id != c.blockStreamID) {
+	if c.headerBlockStreamID != 0 && (f.kind != frameContinuation || f.id != c.headerBlockStreamID) {
 		return connError{codeProtocol, "expected a CONTINUATION frame"}
 	}
 	if !c.gotSettings && (f.kind != frameSettings || f.flags&flagAck != 0) {
@@ -89,8 +88,7 @@ func (c *conn) receiveFrame(f frame) error {
 	return err
 }
 
-// dispatch handles the frames that work the same way on both kinds of connections, such as SETTINGS and PING. It passes the other frames to
-// c.role, which is the [Client] or the [Provider].
+// dispatch handles the frames that work alike for a [Client] and a [Provider], such as SETTINGS and PING. It passes the others to c.role.
 func (c *conn) dispatch(f frame) error {
 	switch f.kind {
 	case frameSettings:

@@ -15,13 +15,13 @@ import (
 func (c *Call) handleData(b []byte, endStream bool) error {
 	if hasContentLength := c.missingBytes >= 0; hasContentLength {
 		if c.missingBytes -= int64(len(b)); c.missingBytes < 0 || endStream && c.missingBytes > 0 {
-			c.client.returnWindow(len(b))
+			c.client.returnConnWindow(len(b))
 			return streamError{c.id, codeProtocol, "the length of the body differs from content-length"}
 		}
 	}
 	switch {
-	case c.ended || c.answered:
-		c.client.returnWindow(len(b))
+	case c.ended || c.statusDecided:
+		c.client.returnConnWindow(len(b))
 		if endStream {
 			c.endRequest()
 		}
@@ -40,7 +40,7 @@ func (c *Call) endRequest() {
 	switch {
 	case c.ended:
 		c.client.removeStream(c, closedByBoth)
-	case c.answered:
+	case c.statusDecided:
 	case c.buffered && !c.dispatched:
 		c.bufferRequest(nil, true)
 	default:
@@ -48,8 +48,8 @@ func (c *Call) endRequest() {
 	}
 }
 
-// truncatedSize limits how much of a refused request is kept for the handler. It is enough for the longest MQTT topic. The handler may get
-// much less, because it is called as soon as a frame exceeds a limit, and later frames are dropped.
+// truncatedSize limits how much of a refused request is kept. The handler reads the first fields of an EMQX hook call from it, so it fits
+// the longest MQTT topic. The handler may get much less, because it is called as soon as a frame exceeds a limit.
 const truncatedSize = 80 << 10
 
 // bufferRequest collects a request, and calls the handler when it is complete or refused. The client's windows are returned at once, so
@@ -59,11 +59,11 @@ func (c *Call) bufferRequest(b []byte, endStream bool) {
 	c.requestEnded = endStream
 	switch {
 	case c.refusal.text != "": // The call is already refused.
-	case len(c.body)+len(b) > c.group.o.MaxRequest:
+	case len(c.body)+len(b) > c.group.options.MaxRequest: // per message
 		c.refusal = status{codes.ResourceExhausted, "the message is too large"}
-	case cl.requestBytes+len(b) > c.group.o.MaxRequestBytes:
+	case cl.requestBytes+len(b) > c.group.options.MaxRequestBytes: // per connection
 		c.refusal = status{codes.ResourceExhausted, "too many requests are waiting"}
-	case !c.extend(&c.body, b, 0):
+	case !c.appendIfFits(&c.body, b, noExemption):
 		c.refusal = c.refuseForBudget()
 	}
 	switch {
@@ -74,13 +74,13 @@ func (c *Call) bufferRequest(b []byte, endStream bool) {
 		cl.requestBytes += len(b)
 		c.updateCharge()
 	}
-	c.returnWindow(len(b))
-	cl.returnWindow(len(b))
+	c.returnStreamWindow(len(b))
+	cl.returnConnWindow(len(b))
 	if c.refusal.text != "" {
 		c.dispatched = true
-		c.group.o.Handler.Call(c)
-		if !c.answered && !c.ended {
-			c.respondWithStatus(c.refusal, nil)
+		c.group.options.Handler.Call(c)
+		if !c.statusDecided && !c.ended {
+			c.respondWithStatus(c.refusal)
 		}
 		return
 	}
@@ -88,16 +88,16 @@ func (c *Call) bufferRequest(b []byte, endStream bool) {
 		return
 	}
 	if len(c.body) < prefixSize || uint32(len(c.body)-prefixSize) != binary.BigEndian.Uint32(c.body[1:]) {
-		c.respondWithStatus(status{codes.Internal, "the request does not consist of exactly one message"}, nil)
+		c.respondWithStatus(status{codes.Internal, "the request does not consist of exactly one message"})
 		return
 	}
 	c.dispatched = true
-	c.group.o.Handler.Call(c)
+	c.group.options.Handler.Call(c)
 }
 
 // passRequest sends a part of a request to the provider as far as its windows allow, and queues the rest.
 func (c *Call) passRequest(b []byte) {
-	f, o := c.forwards[0], &c.group.o
+	f, o := c.forwards[0], &c.group.options
 	// Fast path: skip copying b to c.body if no retry will need it, nothing is queued before it, and the windows allow all of it.
 	if n := len(b); f != nil && n > 0 && !c.replayable && len(c.body) == 0 && !f.waiting &&
 		int64(n) <= f.sendWindow && n <= f.provider.sendCapacity() {
@@ -112,14 +112,14 @@ func (c *Call) passRequest(b []byte) {
 		c.requestSent(f)
 		return
 	}
-	if !c.extend(&c.body, b, 0) {
+	if !c.appendIfFits(&c.body, b, noExemption) {
 		if f != nil && c.replayable { // Give up the bytes that are kept for a retry. Then b may fit.
 			c.replayable = false
 			c.discardSent(f)
 			c.passRequest(b)
 			return
 		}
-		c.client.returnWindow(len(b))
+		c.client.returnConnWindow(len(b))
 		c.abort(c.refuseForBudget())
 		return
 	}
@@ -128,7 +128,7 @@ func (c *Call) passRequest(b []byte) {
 		c.replayable = false
 	}
 	if f != nil {
-		f.pump(false)
+		f.pump(allFrames)
 		if !f.ended {
 			c.discardSent(f)
 		}
@@ -137,13 +137,13 @@ func (c *Call) passRequest(b []byte) {
 
 // requestSent returns the client's windows for the bytes that f has sent, unless an earlier attempt has done so.
 func (c *Call) requestSent(f *forward) {
-	if c.client == nil || c.buffered {
+	if c.isOwnCall() || c.buffered {
 		return
 	}
 	if n := f.sent - c.returnedOffset; n > 0 {
 		c.returnedOffset = f.sent
-		c.returnWindow(int(n))
-		c.client.returnWindow(int(n))
+		c.returnStreamWindow(int(n))
+		c.client.returnConnWindow(int(n))
 	}
 	if !c.replayable && f.sent-c.bodyOffset >= maxFrame {
 		c.discardSent(f)
@@ -162,11 +162,11 @@ func (c *Call) discardSent(f *forward) {
 	c.client.requestBytes -= n
 }
 
-// returnWindow lets the client send n more bytes on the stream. Small amounts are batched into one WINDOW_UPDATE.
-func (c *Call) returnWindow(n int) {
+// returnStreamWindow lets the client send n more bytes on the stream. Small amounts are batched into one WINDOW_UPDATE.
+func (c *Call) returnStreamWindow(n int) {
 	c.consumed += int64(n)
 	cl := c.client
-	if c.requestEnded || c.consumed < int64(c.group.o.StreamWindow)/4 || cl.closed {
+	if c.requestEnded || c.consumed < int64(c.group.options.StreamWindow)/4 || cl.closed {
 		return
 	}
 	cl.markDirty()

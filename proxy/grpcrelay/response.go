@@ -6,8 +6,8 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// This file reads the response of a provider (a gRPC server) to a [forward], which is one attempt of a call. The response to a buffered
-// call is collected and validated. Any other response is passed on to the client as it arrives.
+// This file reads the response of a gRPC server (a provider or endpoint) to a [forward], which is one attempt of a call. If the call
+// is [Call.Buffered], the response is collected and validated. Otherwise it is passed on to the client as it arrives.
 
 // handleHeaders handles the response header, the trailers, or a trailers-only response.
 func (f *forward) handleHeaders(h *Header, endStream bool) {
@@ -30,7 +30,7 @@ func (f *forward) handleHeaders(h *Header, endStream bool) {
 		if endStream {
 			f.fail(status{codes.Internal, "the endpoint ended the response with an interim (1xx) status"}, codeProtocol)
 		}
-	case endStream && h.grpcStatus >= 0 && (h.isGRPC || h.status == 200): // trailers-only
+	case endStream && h.hasGRPCStatus() && (h.isGRPC || h.status == 200): // trailers-only
 		f.handleTrailers(h)
 	case h.status != 200:
 		f.fail(fromHTTP(h.status), codeCancel)
@@ -60,19 +60,19 @@ func (f *forward) handleData(b []byte, size int, endStream bool) {
 		f.fail(status{codes.Internal, "the endpoint sent a body before a header"}, codeProtocol)
 		return
 	case c.buffered:
-		if len(f.response)+len(b) > c.group.o.MaxResponse {
+		if len(f.response)+len(b) > c.group.options.MaxResponse {
 			f.fail(status{codes.ResourceExhausted, "the response is too large"}, codeCancel)
 			return
 		}
-		// A response about as large as its request is never refused, because a hook that changes an MQTT message sends that message back.
-		// Under load, requests could otherwise take all the memory, and no call would succeed.
-		if !c.extend(&f.response, b, len(c.body)+smallResponse) {
+		// If requests used up the memory budget, no call could succeed. So a response may exceed the budget, up to about the size of its
+		// request: a hook that changes an MQTT message sends that message back.
+		if exemptSize := len(c.body) + smallResponse; !c.appendIfFits(&f.response, b, exemptSize) {
 			f.failForBudget()
 			return
 		}
-		f.returnWindow(size)
+		f.returnStreamWindow(size)
 	default:
-		f.returnWindow(size - len(b)) // Only the padding. The rest is returned when it is sent to the client.
+		f.returnStreamWindow(size - len(b)) // Only the padding. The rest is returned when it is sent to the client.
 		c.passData(f, b)
 	}
 	if endStream && !f.ended {
@@ -85,22 +85,22 @@ func (c *Call) passData(f *forward, b []byte) {
 	cl := c.client
 	// Fast path: nothing is queued before b, and the windows allow all of it.
 	if n := len(b); n > 0 && len(c.response) == 0 && !c.waiting && int64(n) <= c.sendWindow && n <= cl.sendCapacity() {
-		cl.sendData(c.id, b, 0)
-		cl.abuse.useful++
+		cl.sendData(c.id, b, noFlags)
+		cl.floodGuard.callFrames++
 		c.sendWindow -= int64(n)
-		f.returnWindow(n)
+		f.returnStreamWindow(n)
 		return
 	}
-	if cl.responseBytes+len(b) > c.group.o.MaxResponseBytes {
+	if cl.responseBytes+len(b) > c.group.options.MaxResponseBytes {
 		f.fail(status{codes.ResourceExhausted, "the client does not read its responses"}, codeCancel)
 		return
 	}
-	if !c.extend(&c.response, b, smallResponse) {
+	if !c.appendIfFits(&c.response, b, smallResponse) {
 		f.failForBudget()
 		return
 	}
 	cl.responseBytes += len(b)
-	c.pump(false)
+	c.pump(allFrames)
 	if mostlySent := c.responseSent > 64<<10 && c.responseSent > len(c.response)/2; mostlySent {
 		n := copy(c.response, c.response[c.responseSent:])
 		c.response, c.responseSent = c.response[:n], 0
@@ -109,11 +109,12 @@ func (c *Call) passData(f *forward, b []byte) {
 
 func (f *forward) handleTrailers(h *Header) {
 	c := f.call
-	if h.grpcStatus < 0 {
+	if !h.hasGRPCStatus() {
 		f.fail(status{codes.Unknown, "the endpoint's trailers have no grpc-status"}, codeCancel)
 		return
 	}
 	o := Outcome{Code: codes.Code(h.grpcStatus), FromProvider: true}
+	// A server that is shutting down may cancel calls that it has not started.
 	o.Abandoned = o.Code == codes.Canceled && f.header == nil && f.provider.gotGoAway
 	if o.Code != codes.OK {
 		o.Text = unescapeMessage(h.grpcMessage)

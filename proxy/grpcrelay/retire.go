@@ -50,7 +50,7 @@ func (a *agedClients) retireOne(now int64) {
 
 // mayRetire reports whether the connection has no call, and is neither closing nor about to be handed over.
 func (cl *Client) mayRetire() bool {
-	hasCall := !cl.Idle() || cl.blockStreamID != 0
+	hasCall := !cl.Idle() || cl.headerBlockStreamID != 0
 	leaving := cl.drain != notDraining || cl.AwaitsHandover()
 	return !hasCall && !leaving
 }

@@ -102,7 +102,7 @@ func TestAConnectionThatIsHandedOverIsRetiredByTheNextProcess(t *testing.T) {
 		before.pass(time.Second)
 		wantGoAways(t, "during the handover", 0, before)
 
-		saved, after := cl.Save(), newEnd(t, NewGroup(g.o))
+		saved, after := cl.Save(), newEnd(t, NewGroup(g.options))
 		after.g.RestoreClient(after.m, saved).Continue(saved)
 		after.pass(time.Second)
 		wantGoAways(t, "after the handover", 1, after)
