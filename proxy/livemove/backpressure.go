@@ -6,7 +6,7 @@ import "time"
 // waits to be sent to it. While the backlog is full, the [driver] stops reading from the nodes. Their responses are then late through no
 // fault of theirs, so their timeouts must be extended.
 type backpressure struct {
-	paused     bool      // The nodes have been paused since the last call of delayedNodes.
+	paused     bool      // The nodes have been paused since the last call of hasDelayedNodes.
 	lastActive time.Time // When the client's backlog last had capacity, or the client last sent anything.
 
 	readWhenActive   uint64 // Bytes read from the client by lastActive.
@@ -16,21 +16,21 @@ type backpressure struct {
 // observe updates the state. The driver calls it whenever it decides whether to read from the nodes.
 func (p *backpressure) observe(client *leg) {
 	hasCapacity := !client.isFull()
-	hasSent := client.read != p.readWhenActive
+	hasSent := client.bytesRead != p.readWhenActive
 	if hasCapacity || hasSent {
 		p.lastActive = time.Now()
-		p.readWhenActive = client.read
+		p.readWhenActive = client.bytesRead
 	}
 	if hasCapacity {
-		p.readWithCapacity = client.read
+		p.readWithCapacity = client.bytesRead
 	} else {
 		p.paused = true
 	}
 }
 
-// delayedNodes reports whether the nodes were paused since the previous call. It returns false once the client has been inactive for its
+// hasDelayedNodes reports whether the nodes were paused since the previous call. It returns false once the client has been inactive for its
 // idle timeout. An idle timeout of 0 means none.
-func (p *backpressure) delayedNodes(idle time.Duration) bool {
+func (p *backpressure) hasDelayedNodes(idle time.Duration) bool {
 	if !p.paused {
 		return false
 	}
@@ -42,5 +42,5 @@ func (p *backpressure) delayedNodes(idle time.Duration) bool {
 // isFlooding reports whether the driver must stop reading from the client too. A client with a full backlog is normally still read, or its
 // node would time it out. But the responses to its pings add to the backlog, so there is a limit on what it may send meanwhile.
 func (p *backpressure) isFlooding(client *leg) bool {
-	return client.read-p.readWithCapacity > maxLegBacklog
+	return client.bytesRead-p.readWithCapacity > maxLegBacklog
 }

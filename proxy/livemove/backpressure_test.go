@@ -19,7 +19,7 @@ func TestAClientThatTakesNothingGetsTimeUntilItsIdleTimeout(t *testing.T) {
 		getsTimeAfter := func(d, idle time.Duration) bool {
 			time.Sleep(d)
 			p.observe(client)
-			return p.delayedNodes(idle)
+			return p.hasDelayedNodes(idle)
 		}
 		if !getsTimeAfter(59*time.Second, time.Minute) {
 			t.Error("it has timed out early")
@@ -30,7 +30,7 @@ func TestAClientThatTakesNothingGetsTimeUntilItsIdleTimeout(t *testing.T) {
 		if !getsTimeAfter(time.Hour, 0) {
 			t.Error("it has timed out without a timeout")
 		}
-		client.read++
+		client.bytesRead++
 		if !getsTimeAfter(0, time.Minute) {
 			t.Error("it has timed out although it has sent something")
 		}

@@ -18,41 +18,42 @@ const (
 	starting  stage = iota // The streams are being added.
 	aligning               // Each direction is relayed up to its next packet boundary.
 	moving                 // The state machine decides where bytes go.
-	rejoining              // The driver relays between the client and one endpoint, until the relay can take them back.
+	rejoining              // The driver relays between the client and one node, until the relay can take them back.
 	ending                 // The streams are being closed.
 	over
 )
 
 // driver does the I/O of a live move, which moves a connected client to another EMQX node.
 //
-// Normally the relay forwards between the client and its endpoint, as a pair. The driver splits that pair, and handles three streams,
-// called legs: the client, the old node and the new node. A state machine, [takeover.Move], decides where their bytes go. Logging in at
-// other nodes blocks, so a separate goroutine does that. It is called the [search].
+// Normally the relay forwards between the client and its node (the relay's "upstream"), as a pair. The driver splits that pair, and handles
+// three streams, called legs: the client, the old node and the new node. A state machine, [takeover.Move], decides where their bytes go.
+// Logging in at other nodes blocks, so a separate goroutine does that. It is called the [search].
 //
 // The driver's methods run as events of one [relay.Group], and so never overlap. The legs only buffer what they receive. step processes
 // those bytes at the end of each iteration of the event loop.
 type driver struct {
-	*Move
-	group    relay.Group
-	saved    relay.Saved // The pair's byte counts and timeouts, from when it was split.
-	machine  *takeover.Move
-	stage    stage
-	began    time.Time
-	deadline time.Time // When the current stage times out, or the state machine gets its next tick.
+	*Move // The options, follower and context, shared with the search.
+
+	group     relay.Group
+	savedPair relay.Saved // The pair's byte counts and timeouts, from when it was split.
+	machine   *takeover.Move
+	stage     stage
+	began     time.Time
+	deadline  time.Time // When the current stage times out, or the state machine gets its next tick.
 
 	searchWaiter chan<- string // Set while the search waits for permission to send CONNECT; see notifySearch.
-	rescue       chan struct{} // Closed to make the search publish the will; see [takeover.Move.WantsRescue].
-	rescuing     bool          // rescue has been closed.
+	rescueWill   chan struct{} // Closed to make the search publish a will that the new node may have lost.
+	rescuingWill bool          // rescueWill has been closed.
 
 	searchEnded bool // No login is in flight, and none will begin.
-	abandoned   bool // There was a panic, so the state machine, the [Follower] and the [Rewriters] are not used any more.
+	panicked    bool // The state machine, the [Follower] and the [Rewriters] are not used any more.
 
 	pressure backpressure
 
-	legs   [3]*leg // by takeover.Peer
-	server *leg    // the endpoint that serves the client
-	result served.MoveResult
-	end    relay.Result // why the connection ends
+	legs        [3]*leg // by takeover.Peer
+	currentNode *leg    // the node that serves the client
+	result      served.MoveResult
+	end         relay.Result // why the connection ends
 }
 
 // Error says in the access log why a live move has ended a connection.
@@ -62,43 +63,46 @@ func (e Error) Error() string { return "the live move failed: " + takeover.Reaso
 
 // startDriver takes over the sockets of a detached pair. detached.CanSplit must be true.
 func startDriver(m *Move, detached *relay.Detached) *driver {
-	d := &driver{Move: m, began: time.Now(), pressure: backpressure{lastActive: time.Now()}, rescue: make(chan struct{})}
+	d := &driver{Move: m, began: time.Now(), pressure: backpressure{lastActive: time.Now()}, rescueWill: make(chan struct{})}
 	for peer := range d.legs {
 		d.legs[peer] = d.newLeg(takeover.Peer(peer))
 	}
-	d.server = d.legs[takeover.Old]
-	d.group = m.options.Relay.NewGroup(relay.GroupOptions{Loop: detached.Saved.Loop, Turn: func() { d.guard(d.step) }, Tick: func() {}})
-	d.saved = detached.Split(d.group, d.legs[takeover.Client].begin, d.server.begin)
+	d.currentNode = d.legs[takeover.Old]
+	d.group = m.options.Relay.NewGroup(relay.GroupOptions{
+		Loop: detached.Saved.Loop,
+		Turn: func() { d.abandonOnPanic(d.step) },
+		Tick: func() {}, // Each tick causes a Turn, so that step notices deadlines.
+	})
+	d.savedPair = detached.Split(d.group, d.legs[takeover.Client].begin, d.currentNode.begin)
 	d.post(func() { d.enter(aligning) })
 	return d
 }
 
-// add makes a leg of the endpoint that has taken the session over. It is called from outside the group.
+// add makes a leg of the node that has taken the session over. It is called from outside the group.
 func (d *driver) add(e *reach.Endpoint) error {
 	return d.group.Add(e.Conn, func(s relay.Stream) relay.Handler {
 		l := d.legs[takeover.New]
 		l.endpoint = *e
-		l.sent = uint64(e.Sent)
+		l.bytesSent = uint64(e.Sent)
 		l.Receive(e.Unread)
-		if !d.abandoned {
-			d.guard(d.machine.Accepted)
+		if !d.panicked {
+			d.abandonOnPanic(d.machine.Accepted)
 		}
 		return l.begin(s)
 	})
 }
 
-// post runs f as an event of the group, unless the move has been abandoned by then. It may be called from outside the group.
+// post runs f as an event of the group, unless there has been a panic by then. It may be called from outside the group.
 func (d *driver) post(f func()) {
 	d.group.Do(func() {
-		if !d.abandoned {
-			d.guard(f)
+		if !d.panicked {
+			d.abandonOnPanic(f)
 		}
 	})
 }
 
-// guard calls f, and abandons the move if that panics.
-func (d *driver) guard(f func()) {
-	if !d.guarded(f) {
+func (d *driver) abandonOnPanic(f func()) {
+	if !d.closeOnPanic(f) {
 		d.abandon()
 	}
 }
@@ -108,13 +112,13 @@ func (d *driver) abandon() {
 	if d.stage == over {
 		return
 	}
-	d.abandoned = true
+	d.panicked = true
 	d.end = relay.Result{Reason: relay.InternalError, Err: panics.ErrRecovered}
 	d.result = served.MoveResult{Reason: served.InternalError}
 	d.closeAll()
 }
 
-// giveUp is called when no endpoint has taken the client. If the state machine has not begun, the client simply goes on with its endpoint.
+// giveUp is called when no other node has taken the client. If the state machine has not begun, the client simply stays with its node.
 func (d *driver) giveUp(why string) {
 	d.result.Reason = why
 	d.searchWaiter = nil
@@ -129,16 +133,17 @@ func (d *driver) giveUp(why string) {
 func (d *driver) stop() {
 	d.searchEnded = true
 	if d.stage == moving {
-		d.guard(d.machine.End)
+		d.abandonOnPanic(d.machine.End)
 	}
-	d.deadline = time.Time{}
+	d.deadline = time.Time{} // The current stage times out at once.
 }
 
 // enter begins a stage, or restarts its timeout. While the state machine runs, the deadline is that of its next tick.
 func (d *driver) enter(s stage) {
 	timeout := d.options.StageTimeout
 	if s == moving {
-		timeout /= takeover.Patience
+		const ticksPerTimeout = takeover.Patience
+		timeout /= ticksPerTimeout
 	}
 	d.stage = s
 	d.deadline = time.Now().Add(timeout)
@@ -170,13 +175,13 @@ func (d *driver) step() {
 func (d *driver) align() {
 	client := d.legs[takeover.Client]
 	follower := d.follower
-	client.forwardUntil(d.server, follower.AtClientBoundary, follower.ClientSkippable)
-	d.server.forwardUntil(client, follower.AtServerBoundary, follower.ServerSkippable)
+	client.forwardUntil(d.currentNode, follower.AtClientBoundary, follower.ClientSkippable)
+	d.currentNode.forwardUntil(client, follower.AtServerBoundary, follower.ServerSkippable)
 	if d.searchWaits() {
 		d.beginIfAligned()
 	}
-	client.stream.Pause(follower.AtClientBoundary() || d.server.isFull())
-	d.server.stream.Pause(follower.AtServerBoundary() || client.isFull())
+	client.stream.Pause(follower.AtClientBoundary() || d.currentNode.isFull())
+	d.currentNode.stream.Pause(follower.AtServerBoundary() || client.isFull())
 }
 
 // beginIfAligned starts the state machine when both directions are between two packets. It ends the search if the connection closes before
@@ -194,10 +199,10 @@ func (d *driver) beginIfAligned() {
 	}
 }
 
-// eitherSideClosed reports whether the client or the endpoint that serves it is closed.
-func (d *driver) eitherSideClosed() bool { return d.legs[takeover.Client].closed || d.server.closed }
+func (d *driver) eitherSideClosed() bool {
+	return d.legs[takeover.Client].closed || d.currentNode.closed
+}
 
-// searchWaits reports whether the search is waiting for permission to send CONNECT.
 func (d *driver) searchWaits() bool { return d.searchWaiter != nil }
 
 // notifySearch answers the waiting search. obstacle says why it must not send CONNECT, and "" permits it.
@@ -206,17 +211,17 @@ func (d *driver) notifySearch(obstacle string) {
 	d.searchWaiter = nil
 }
 
-// rejoin gives the client and its endpoint back to the relay. With TLS 1.3, it must wait until the new endpoint is between two TLS records.
+// rejoin gives the client and its node back to the relay. With TLS 1.3, it must wait until the new node is between two TLS records.
 func (d *driver) rejoin() {
 	client := d.legs[takeover.Client]
-	client.forwardAll(d.server)
-	d.server.forwardAll(client)
+	client.forwardAll(d.currentNode)
+	d.currentNode.forwardAll(client)
 	if d.eitherSideClosed() {
 		d.closeAll()
 		return
 	}
 	o := relay.Options{Counters: d.options.Counters, Follow: d.rewriters.Around(d.follower)}
-	pair := d.options.Relay.Join(client.stream, d.server.stream, d.counts(), o, d.options.Done)
+	pair := d.options.Relay.Join(client.stream, d.currentNode.stream, d.counts(), o, d.options.Done)
 	if pair == nil {
 		d.awaitJoin()
 		return
@@ -229,27 +234,28 @@ func (d *driver) rejoin() {
 // has caused the delay.
 func (d *driver) awaitJoin() {
 	client := d.legs[takeover.Client]
+	idleTimeout := d.savedPair.Idle
 	switch {
-	case d.pastDeadline() && d.pressure.delayedNodes(d.saved.Idle):
+	case d.pastDeadline() && d.pressure.hasDelayedNodes(idleTimeout):
 		d.enter(rejoining)
 	case d.pastDeadline():
 		d.closeAll()
 	default:
 		d.pressure.observe(client)
-		client.stream.Pause(d.server.isFull())
-		d.server.stream.Pause(client.isFull())
+		client.stream.Pause(d.currentNode.isFull())
+		d.currentNode.stream.Pause(client.isFull())
 	}
 }
 
 // counts returns the saved state of the pair, with its byte counts and the client's silence brought up to date.
 func (d *driver) counts() relay.Saved {
 	client := d.legs[takeover.Client]
-	s := d.saved
-	s.FromClient += client.read
-	s.ToClient += client.sent
-	s.FromUpstream += d.server.read
-	s.ToUpstream += d.server.sent
-	if client.read > 0 {
+	s := d.savedPair
+	s.FromClient += client.bytesRead
+	s.ToClient += client.bytesSent
+	s.FromUpstream += d.currentNode.bytesRead
+	s.ToUpstream += d.currentNode.bytesSent
+	if client.bytesRead > 0 {
 		s.Client.Silence = 0
 	} else {
 		s.Client.Silence += time.Since(d.began)
@@ -257,7 +263,7 @@ func (d *driver) counts() relay.Saved {
 	return s
 }
 
-// closeAll ends the connection. The endpoints get no DISCONNECT, so that they publish the will.
+// closeAll ends the connection. The nodes get no DISCONNECT, so that they publish the will.
 func (d *driver) closeAll() {
 	if d.end.Reason == "" {
 		d.end = d.causeOfEnd()
@@ -265,8 +271,8 @@ func (d *driver) closeAll() {
 	d.result.Outcome = served.Ended
 	d.result.Reason = cmp.Or(d.result.Reason, takeover.Closing.String())
 	d.cancel()
-	if !d.abandoned {
-		d.legs[takeover.Client].finish(nil)
+	if !d.panicked {
+		d.legs[takeover.Client].sendFinal(nil) // No MQTT packet, but perhaps a WebSocket close frame.
 	}
 	for _, l := range d.legs {
 		l.close()
@@ -274,28 +280,27 @@ func (d *driver) closeAll() {
 	d.enter(ending)
 }
 
-// causeOfEnd returns why the connection ends. In order of priority: the client has closed, its endpoint has closed, a close was requested,
-// or else [Options].Reason.
+// causeOfEnd returns why the connection ends.
 func (d *driver) causeOfEnd() relay.Result {
 	if client := d.legs[takeover.Client]; client.closed {
 		return client.endResult(relay.ClientClosed, relay.ClientReset)
 	}
-	if d.server.closed {
-		return d.server.endResult(relay.UpstreamClosed, relay.UpstreamReset)
+	if d.currentNode.closed {
+		return d.currentNode.endResult(relay.UpstreamClosed, relay.UpstreamReset)
 	}
 	end := d.end
-	end.Reason = cmp.Or(d.firstClose().reason, d.options.Reason)
+	end.Reason = cmp.Or(d.firstCloseRequest().reason, d.options.Reason)
 	return end
 }
 
-// awaitEnd calls Done when the relay has closed the client and its endpoint, which takes a limited time.
+// awaitEnd calls Done when the relay has closed the client and its node, which takes a limited time.
 func (d *driver) awaitEnd() {
-	bothClosed := d.legs[takeover.Client].socketClosed && d.server.socketClosed
+	bothClosed := d.legs[takeover.Client].socketClosed && d.currentNode.socketClosed
 	if !bothClosed {
 		return
 	}
-	// The connection must not be reported as done while a login is in flight. The state machine ensures that, unless it was abandoned.
-	loginMayBeOutstanding := d.abandoned && !d.searchEnded
+	// The connection must not be reported as done while a login is in flight. The state machine ensures that, except after a panic.
+	loginMayBeOutstanding := d.panicked && !d.searchEnded
 	if loginMayBeOutstanding {
 		return
 	}
@@ -308,7 +313,7 @@ func (d *driver) awaitEnd() {
 
 // leave finishes the move. pair is nil if the connection has ended.
 //
-// The state machine sends PINGREQs of its own, which make the endpoint notice a silent client too late. If it has run, leave reports how
+// The state machine sends PINGREQs of its own, which make the node notice a silent client too late. If it has run, leave reports how
 // long the client has really been silent, so that the caller can enforce the keepalive.
 func (d *driver) leave(pair relay.Pair) {
 	d.stage = over

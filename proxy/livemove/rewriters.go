@@ -13,8 +13,8 @@ import (
 //
 //	client ⇄ Terminator ⇄ Translator ⇄ follower ⇄ endpoint
 //
-// The follower and the state machine of a move therefore see only what the endpoint sees. Rewriters implements [relay.Rewriter] and
-// [relay.Replier]. With the zero value all bytes pass unchanged.
+// The follower, which tracks packet boundaries, and the state machine of a move therefore see only what the endpoint sees. Rewriters
+// implements [relay.Rewriter] and [relay.Replier]. With the zero value all bytes pass unchanged.
 type Rewriters struct {
 	Terminator *ws.Terminator        // nil unless mqedge terminates the client's WebSocket
 	Translator *translate.Translator // nil unless mqedge changes the client's MQTT packets
@@ -33,8 +33,8 @@ func RewritersOf(f relay.Follower) Rewriters {
 	return Rewriters{}
 }
 
-// Around wraps packets in the rewriters, and returns the follower to give to the relay. It uses the smallest wrapper that suffices, because
-// there may be a million connections.
+// Around wraps a follower in the rewriters, for the relay. It uses the smallest wrapper that suffices, because there may be a
+// million connections.
 func (r Rewriters) Around(packets Packets) relay.Follower {
 	switch {
 	case r.Terminator != nil:

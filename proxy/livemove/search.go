@@ -23,17 +23,20 @@ import (
 // search implements [reach.Caller], [reach.Client] and [reach.Takeover].
 type search struct {
 	*Move
-	driver      *driver     // nil before the first Hold
-	cannotMove  string      // Why Hold has not allowed CONNECT to be sent, or "".
+	driver      *driver     // nil until the first CONNECT is about to be sent
+	obstacle    string      // Why CONNECT must not be sent, or "".
 	cancelReset func() bool // Stops s.ctx from resetting the latest connection. It returns false if the reset has already begun.
 }
+
+// notPinged is the silence that Options.Finished gets if the move has sent the endpoint no PINGREQ.
+const notPinged time.Duration = 0
 
 // prepareLogin fills in Options.Login with the client's PROXY header, WebSocket request and CONNECT, and excludes the current endpoint.
 func (s *search) prepareLogin() {
 	login := &s.options.Login
-	opening := s.follower.opening.Value()
+	opening := s.follower.opening.Value() // The PROXY header and WebSocket request of the client's first login.
 	opening.Header.Source = login.From
-	if opening.OwnName {
+	if nameWasRemoved := opening.OwnName; nameWasRemoved {
 		opening.Header.TLS.CommonName = s.options.CommonName
 	}
 	if opening.WebSocket != (ws.Request{}) {
@@ -49,20 +52,20 @@ func (s *search) prepareLogin() {
 	login.Header = login.Dialer.AppendHeader(nil, &opening)
 }
 
-// run logs in at other endpoints and gives the driver the result. It then waits for the end of the move, because the driver may need one
-// more login to publish the will.
+// run logs in at other endpoints and gives the driver the result. It then waits for the end of the move: if the new node dies with the only
+// copy of the client's will, one more login must get that will published.
 func (s *search) run() {
 	var next reach.Endpoint
 	var response reach.Response
 	var err error
-	noPanic := s.guarded(func() { next, response, err = s.options.Login.Run() })
+	noPanic := s.closeOnPanic(func() { next, response, err = s.options.Login.Run() })
 	if !noPanic {
 		s.endAfterPanic()
 		return
 	}
 	d := s.driver
 	if d == nil { // No CONNECT was sent, and the client is still relayed to its old endpoint.
-		s.finish(served.MoveResult{Reason: s.reasonFor(err)}, s.pair, 0)
+		s.finish(served.MoveResult{Reason: s.reasonFor(err)}, s.pair, notPinged)
 		return
 	}
 	if err != nil {
@@ -71,11 +74,11 @@ func (s *search) run() {
 		s.passToDriver(&next, &response)
 	}
 	select {
-	case <-d.rescue:
-		s.guarded(func() { s.options.Login.PublishWill(s.options.From, s.options.Resumes) })
+	case <-d.rescueWill:
+		s.closeOnPanic(func() { s.options.Login.PublishWill(s.options.From, s.options.Resumes) })
 	case <-s.ctx.Done():
 	}
-	d.group.Do(d.stop)
+	d.group.Do(d.stop) // Unlike post, this reaches the driver even after a panic.
 }
 
 // endAfterPanic releases what the login holds, and ends the move.
@@ -83,7 +86,7 @@ func (s *search) endAfterPanic() {
 	s.options.Login.Abandon()
 	d := s.driver
 	if d == nil {
-		s.finish(served.MoveResult{Outcome: served.Ended, Reason: served.InternalError}, s.pair, 0)
+		s.finish(served.MoveResult{Outcome: served.Ended, Reason: served.InternalError}, s.pair, notPinged)
 		return
 	}
 	d.post(d.abandon)
@@ -102,7 +105,8 @@ func (s *search) passToDriver(next *reach.Endpoint, r *reach.Response) {
 	}
 	next.Conn.Close()
 	next.Release()
-	s.Failed(takeover.TimedOut, "", false)
+	const addr, leftEmpty = "", false // They matter only for a missing session.
+	s.Failed(takeover.TimedOut, addr, leftEmpty)
 	d.post(func() { d.giveUp(takeover.TimedOut.String()) })
 }
 
@@ -111,7 +115,7 @@ func (s *search) reasonFor(err error) string {
 	interrupted := err == reach.ErrCanceled || err == reach.ErrClientLeft || s.ctx.Err() != nil
 	switch {
 	case interrupted:
-		return cmp.Or(s.cannotMove, served.Busy)
+		return cmp.Or(s.obstacle, served.Busy)
 	case dial.IsLocal(err):
 		return served.LocalLimit
 	case errors.Is(err, balancer.ErrNoEndpoint):
@@ -121,7 +125,7 @@ func (s *search) reasonFor(err error) string {
 }
 
 // Open connects to an endpoint. From now on, canceling the move resets this connection instead of the previous one.
-func (s *search) Open(d *dial.Dialer, addr string, header []byte) (dial.Conn, []byte, error) {
+func (s *search) Open(d *dial.Dialer, addr string, header []byte) (_ dial.Conn, unsentHeader []byte, _ error) {
 	c, err := d.DialFor(s.ctx, s.options.Relay, addr, header)
 	if err != nil {
 		return dial.Conn{}, nil, err
@@ -136,11 +140,11 @@ func (s *search) Open(d *dial.Dialer, addr string, header []byte) (dial.Conn, []
 	return *c, nil, nil
 }
 
-// Canceled reports whether a close of the connection was requested.
-func (s *search) Canceled() bool { return s.firstClose().reason != "" }
+// Canceled reports whether mqedge has asked to close the client's connection.
+func (s *search) Canceled() bool { return s.firstCloseRequest().reason != "" }
 
-// Left reports whether the login is no longer needed, because the client has gone or the move has ended.
-func (s *search) Left() bool { return s.deserted.Load() || s.ctx.Err() != nil }
+// Left reports whether the login is no longer needed: the client has closed with nothing left to deliver, or the move has ended.
+func (s *search) Left() bool { return s.loginUnneeded.Load() || s.ctx.Err() != nil }
 
 // Authenticate always fails. A client that can move uses no enhanced authentication, so the endpoint must not ask for it.
 func (s *search) Authenticate(io.ReadWriter, []byte) error { return mqtt.ErrNotConnack }
@@ -148,7 +152,7 @@ func (s *search) Authenticate(io.ReadWriter, []byte) error { return mqtt.ErrNotC
 // Hold waits until the driver holds back the client's packets, and reports whether CONNECT may be sent. Its first call starts the driver.
 func (s *search) Hold() bool {
 	if s.driver == nil && !s.Canceled() {
-		s.driver, s.cannotMove = s.split()
+		s.driver, s.obstacle = s.splitAndStartDriver()
 	}
 	d := s.driver
 	if d == nil {
@@ -157,10 +161,10 @@ func (s *search) Hold() bool {
 	ready := make(chan string, 1)
 	d.post(func() { d.searchWaiter = ready })
 	select {
-	case s.cannotMove = <-ready:
+	case s.obstacle = <-ready:
 	case <-s.ctx.Done():
 	}
-	return s.cannotMove == "" && !s.Canceled()
+	return s.obstacle == "" && !s.Canceled()
 }
 
 // Failed tells the driver that the login at addr has failed after CONNECT was sent. An endpoint that does not find the client's session
@@ -177,10 +181,10 @@ func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
 	})
 }
 
-// CleanConnect returns the CONNECT that discards the empty session which a failed login has created. It returns nil if the client has gone.
-// The client may have reconnected by now, and this CONNECT would disconnect it.
+// CleanConnect returns the CONNECT that discards the empty session which a failed login has created. It returns nil if the client has
+// closed, because this CONNECT would disconnect a client that has since reconnected.
 func (s *search) CleanConnect() []byte {
-	if s.clientGone.Load() {
+	if s.clientClosed.Load() {
 		return nil
 	}
 	return s.options.Login.Frame(s.follower.session.CleanConnect())
