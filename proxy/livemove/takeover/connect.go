@@ -79,20 +79,21 @@ func Prepare(connect []byte) []byte {
 	return f.Append(nil)
 }
 
-// terms are what the client and its first node agreed on. The client never sees another CONNACK, so every later node must honour them.
-type terms struct {
+// negotiatedParams are what the client and its first node agreed on. The client never sees another CONNACK, so every later node must honour
+// them.
+type negotiatedParams struct {
 	Level         byte
 	Will          bool
 	KeepAlive     uint32
 	SessionExpiry uint32
-	Limits        [8]uint32 // The CONNACK properties listed in newTerms. A higher value is more permissive.
+	Limits        [8]uint32 // The CONNACK properties listed in newNegotiatedParams. A higher value is more permissive.
 }
 
-// receiveMaximumIndex is the position of Receive Maximum in terms.Limits.
+// receiveMaximumIndex is the position of Receive Maximum in negotiatedParams.Limits.
 const receiveMaximumIndex = 0
 
-func newTerms(connect *mqtt.ConnectFields, connack mqtt.Properties) terms {
-	return terms{
+func newNegotiatedParams(connect *mqtt.ConnectFields, connack mqtt.Properties) negotiatedParams {
+	return negotiatedParams{
 		Level:         connect.Level,
 		Will:          hasWill(connect),
 		KeepAlive:     connack.Int(mqtt.ServerKeepAlive, uint32(connect.KeepAlive)),
@@ -110,14 +111,14 @@ func newTerms(connect *mqtt.ConnectFields, connack mqtt.Properties) terms {
 	}
 }
 
-// honours reports whether a new node with the terms t can serve a client that relies on the agreed terms: no limit is stricter, and the
+// honours reports whether a new node that offers p can serve a client that relies on the agreed values: no limit is stricter, and the
 // keepalive and session expiry are equal. Receive Maximum is ignored: EMQX sends it from 5.6 on, but does not enforce it.
-func (t terms) honours(agreed terms) bool {
-	for i, limit := range t.Limits {
+func (p negotiatedParams) honours(agreed negotiatedParams) bool {
+	for i, limit := range p.Limits {
 		stricter := limit < agreed.Limits[i]
 		if stricter && i != receiveMaximumIndex {
 			return false
 		}
 	}
-	return t.KeepAlive == agreed.KeepAlive && t.SessionExpiry == agreed.SessionExpiry
+	return p.KeepAlive == agreed.KeepAlive && p.SessionExpiry == agreed.SessionExpiry
 }

@@ -3,19 +3,19 @@ package takeover
 import "github.com/mqedge/mqedge/proxy/mqtt"
 
 // This file has the ways in which a [Move] finishes: the client continues with the new node, returns to the old node, or is disconnected.
-// Until then, the client's packets are held back in m.in[Client].
+// m.in[Client] has the client's packets that the Move holds back. m.result.Reason is set as soon as the move cannot succeed.
 
-// resume finishes the move. It sends the client's held packets to the node that serves the client from now on.
+// resume finishes the move. The client and the node that serves it from now on get each other's buffered bytes.
 func (m *Move) resume(node Peer, result Result) {
-	m.deliver(m.in[node])
-	m.release(node)
+	m.sendToClient(m.in[node])
+	m.sendHeldTo(node)
 	m.result = result
 	m.phase = finished
 }
 
 // returnToOld gives the client back to the old node. It first waits for the responses to the Move's own PINGREQs, which the client must
-// not see. It ends the connection instead if the old node has closed or does not respond. It also does so if a takeover may have begun,
-// because a node delivers no more messages from the start of a takeover.
+// not see. It ends the connection instead if the old node has closed or does not respond, or if a takeover may have begun. Once a takeover
+// has begun, the old node delivers no more messages.
 func (m *Move) returnToOld() {
 	if m.closed[Old] {
 		m.endWithoutOld()
@@ -39,17 +39,16 @@ func (m *Move) awaitOld() {
 		return
 	}
 	if !m.maybeTakenOver {
-		m.release(Old)
+		m.sendHeldTo(Old)
 	}
 }
 
-// endWithoutOld ends the connection when no new node has accepted the client and the old connection has closed. It picks the most
-// informative reason.
+// endWithoutOld ends the connection when no new node has accepted the client and the old connection has closed.
 func (m *Move) endWithoutOld() {
 	reason := m.result.Reason
 	switch {
 	case m.maybeTakenOver:
-		m.fail(reason, m.newNodeDied)
+		m.endOrRescueWill(reason, m.newNodeDied)
 	case m.takeoverEndedSession():
 		m.maybeTakenOver = true
 		m.end(SessionEnded)
@@ -68,20 +67,20 @@ func (m *Move) takeoverEndedSession() bool {
 	if m.result.Reason != SessionMissing {
 		return false
 	}
-	return m.oldReportedTakeover && m.session.terms.Value().SessionExpiry == 0
+	return m.oldReportedTakeover && m.session.negotiated.Value().SessionExpiry == 0
 }
 
-// fail ends a connection that no node can serve any more. If the new node may have died with the only copy of the will, the caller must
-// first log in once more to get the will published; see [Move.WantsRescue]. The client is kept connected until then. If it could reconnect
-// earlier, the caller's login would take the session away from the client's new connection.
-func (m *Move) fail(reason Reason, newMayHaveDied bool) {
+// endOrRescueWill calls end, unless the new node may have died with the only copy of the will. In that case the Move's owner must first
+// publish the will, by logging in with it and closing without DISCONNECT; see [Move.WantsRescue]. The client is kept connected until then.
+// If it could reconnect earlier, that login would take the session away from its new connection.
+func (m *Move) endOrRescueWill(reason Reason, newMayHaveDied bool) {
 	willAtRisk := newMayHaveDied && m.willIsDue()
 	if !willAtRisk {
 		m.end(reason)
 		return
 	}
 	m.result.Reason = reason
-	m.phase = rescuing
+	m.phase = rescuingWill
 	m.out[New] = nil
 	m.closed[New] = true
 }
@@ -98,14 +97,14 @@ func (m *Move) end(reason Reason) {
 		m.out[Old] = append(m.out[Old], packet...)
 		m.out[New] = append(m.out[New], packet...)
 	} else {
-		m.release(Old)
+		m.sendHeldTo(Old)
 	}
 	// Hide a DISCONNECT "Session taken over" that the move has caused. The client would think that its id is used twice, and might give up.
 	takenOverByMove := m.maybeTakenOver && m.oldReportedTakeover
 	if takenOverByMove {
 		m.nodeDisconnect = nil
 	}
-	m.deliver(m.nodeDisconnect)
+	m.sendToClient(m.nodeDisconnect)
 	m.result = Result{Ended, reason}
 	m.phase = finished
 }

@@ -412,7 +412,7 @@ func (m *model) checkEnd() {
 		}
 		require(d.pings == 0, "a PINGRESP was lost")
 		require(len(d.incoming)+len(d.outgoing)+len(m.old.session.inflight) == 0, "an exchange was never finished")
-		require(m.session.overflow == nil && m.session.runLen == 0, "an idle Session holds on to state")
+		require(m.session.active == nil && m.session.runLen == 0, "an idle Session holds on to state")
 		// Now the client vanishes.
 		d.toEdge.closed = true
 		m.quiesce()
@@ -464,7 +464,7 @@ func TestTheModelNoticesInjectedFaults(t *testing.T) {
 		"every repetition dropped": {fault{event: assumeDelivered}, "for the client was lost"},
 		"client not held back":     {during(holding, releaseWholePacket), "cannot use"},
 		"old node's tail dropped":  {during(draining, func(m *Move) { m.closed[Old], m.oldReportedTakeover = true, true }), "lost"},
-		"will not rescued":         {during(rescuing, func(m *Move) { m.end(NewNodeClosed) }), "will was lost"},
+		"will not rescued":         {during(rescuingWill, func(m *Move) { m.end(NewNodeClosed) }), "will was lost"},
 		"login abandoned":          {fault{impatient: true}, "outstanding"},
 		"stays on unknown outcome": {during(returning, func(m *Move) { m.maybeTakenOver = false }), "delivers nothing"},
 	} {
@@ -489,6 +489,6 @@ func assumeDelivered(move *Move, m *model) {
 
 func releaseWholePacket(m *Move) {
 	if p, _, _ := mqtt.SplitPacket(m.in[Client]); len(p) == len(m.in[Client]) {
-		m.release(Old)
+		m.sendHeldTo(Old)
 	}
 }

@@ -36,13 +36,15 @@ const (
 	maxPacket = 16 << 20
 )
 
-// Move is the state machine for one attempt to move a client to another node. It does no I/O, and holds back the client's packets until it
-// has finished. The caller drives it:
+// Move is the state machine for one attempt to move a client to another node. It holds back the client's packets, waits until the old node
+// has processed the earlier ones, and lets the caller log in at other nodes. If one takes the session over, the Move passes on the
+// retransmitted messages that the client lacks (the phase replaying). Otherwise it tries to go back to the old node (returning). It does no
+// I/O; the caller drives it:
 //
 //   - Whenever Ready allows it, the caller logs in at another node, and reports the result with Failed or Accepted. If no node accepts, it
 //     calls GiveUp. The Move does not finish before that, so the client is never released while a CONNECT is in flight.
-//   - It reports all other events with Receive, Closed and Tick. Write errors need not be reported.
-//   - After each call it writes the Output of all peers, and checks WantsRescue and Result.
+//   - It reports all other events with Receive, Closed, and Tick or Stall. Write errors need not be reported.
+//   - After each call it writes the Output of all peers, and checks Reads, WantsRescue and Result.
 //
 // A Move keeps its [Session] up to date with the bytes that it passes on. It is not safe for concurrent use.
 type Move struct {
@@ -80,6 +82,7 @@ func (s *Session) Begin() *Move {
 //
 // If decided is false, ask again after the next event. Otherwise obstacle is the reason why no CONNECT may be sent, or None if one may.
 func (m *Move) Ready() (obstacle Reason, decided bool) {
+	const timeoutTicks = Patience
 	switch {
 	case m.closed[Old]:
 		return OldNodeClosed, true
@@ -89,9 +92,9 @@ func (m *Move) Ready() (obstacle Reason, decided bool) {
 		return Closing, true
 	case m.oldHasCaughtUp():
 		return None, true
-	case m.ticks >= Patience:
+	case m.ticks >= timeoutTicks:
 		return OldNodeSilent, true
-	case m.ticks+m.stalledTicks >= Patience:
+	case m.ticks+m.stalledTicks >= timeoutTicks:
 		return SlowClient, true
 	}
 	return None, false
@@ -164,7 +167,7 @@ func (m *Move) Closed(p Peer) {
 // Tick reports that about half a second has passed, which is shorter than any keepalive.
 func (m *Move) Tick() {
 	// After GiveUp, the Move waits for the old node's PINGRESP, which may be queued behind other data. Unless a takeover may have begun,
-	// the old node serves the client during this wait. A long wait is then harmless, so any data from the node restarts the timeout.
+	// packets flow both ways again during this wait. A long wait is then harmless, so any data from the node restarts the timeout.
 	servedByOld := m.phase == returning && !m.maybeTakenOver && m.oldSent
 	if servedByOld {
 		m.ticks = 0
@@ -199,21 +202,22 @@ func (m *Move) Reads(p Peer) bool {
 	return m.consumesPacketsOf(p) || len(m.in[p]) < maxHeld
 }
 
-// WantsRescue reports whether the new node may have died with the only copy of the will. The caller then closes New, and logs in at the old
-// node with the same CONNECT. It closes that connection without DISCONNECT, so that the will is published, and calls End.
-func (m *Move) WantsRescue() bool { return m.phase == rescuing }
+// WantsRescue reports whether the caller must get the client's will published, because the new node may have died with the only copy. The
+// caller closes New, and logs in at the old node with the same CONNECT, which has the will. It closes without DISCONNECT, and calls End.
+func (m *Move) WantsRescue() bool { return m.phase == rescuingWill }
 
-// SlowClientStays reports whether the move was given up before any CONNECT, because a slow client has delayed the old node's PINGRESP.
-// Socket buffers hide a slow client until they are full, so this can become true after Ready has returned OldNodeSilent.
+// SlowClientStays reports whether the move was given up before any CONNECT, because the old node's PINGRESP is queued behind data for a
+// slow client. The Move still waits for the PINGRESP, but the caller may report the failure now. Socket buffers hide a slow client until
+// they are full, so this can become true after Ready has returned OldNodeSilent.
 func (m *Move) SlowClientStays() bool {
 	lackedPingresp := m.result.Reason == SlowClient || m.result.Reason == OldNodeSilent // A failed login would have left its own reason.
 	return m.phase == returning && lackedPingresp && m.stalledTicks > 0
 }
 
-// Deserted reports whether the client has closed during a login, and none of its bytes still have to be delivered to a node.
+// Deserted reports whether the client has closed during a login, and none of its bytes still have to be delivered to a node. The
+// caller may then stop logging in.
 func (m *Move) Deserted() bool {
-	leftNothing := m.closed[Client] && len(m.in[Client]) == 0
-	return m.phase == holding && leftNothing
+	return m.phase == holding && m.closed[Client] && len(m.in[Client]) == 0
 }
 
 // Result returns the result, and whether the move has finished. The last Output must still be written.
@@ -222,18 +226,17 @@ func (m *Move) Result() (Result, bool) { return m.result, m.phase == finished }
 // MayDisconnect reports whether the caller may send the client a DISCONNECT after the outcome Ended. It may not if the client has already
 // received a DISCONNECT, or has received only a part of a packet.
 func (m *Move) MayDisconnect() bool {
-	mayHaveDisconnect := m.nodeDisconnect != nil || m.wasClosing
-	return m.session.atBoundary(server) && !mayHaveDisconnect
+	mayHaveDisconnect := m.nodeDisconnect != nil || m.wasClosing // The client got nodeDisconnect when the move ended.
+	return m.session.atBoundary(nodeToClient) && !mayHaveDisconnect
 }
 
-// acceptsInput reports whether further bytes of a peer are of any use.
 func (m *Move) acceptsInput(p Peer) bool { return m.phase != finished && !m.closed[p] }
 
 // consumesPacketsOf reports whether the packets of a peer are handled as soon as they are complete. Otherwise they pile up.
 func (m *Move) consumesPacketsOf(p Peer) bool {
 	switch p {
 	case Old:
-		return m.phase != rescuing
+		return m.phase != rescuingWill
 	case New:
 		return m.phase == replaying
 	}

@@ -23,14 +23,14 @@ const (
 	draining               // Waits for the old connection to end.
 	replaying              // Waits for the new node's PINGRESP, which follows its retransmissions.
 
-	returning // No node has taken the client. Waits for the old node's PINGRESPs.
-	rescuing  // Waits while the caller gets the will published; see [Move.WantsRescue].
+	returning    // No node has taken the client. Waits for the old node's PINGRESPs.
+	rescuingWill // The new node may have died with the will. Waits while the caller gets it published; see [Move.WantsRescue].
 
 	finished
 )
 
-// Patience is how many ticks (calls of [Move.Tick]) a Move waits for the old node's PINGRESP before each login. The timeouts below are
-// longer, because the client loses its connection if one of them expires.
+// Patience is the timeout for the old node's PINGRESP before each login, in ticks of about half a second (calls of [Move.Tick]). The
+// timeouts below are longer, because the client loses its connection if one of them expires.
 const Patience = 6
 
 const (
@@ -58,13 +58,13 @@ func (m *Move) run() {
 	}
 }
 
-// step does the work of the present phase. In the phases holding and rescuing, the work is the caller's.
+// step does the work of the present phase. In the phases holding and rescuingWill, the work is the caller's.
 func (m *Move) step() {
 	switch m.phase {
 	case pausing:
 		m.pause()
 	case accepted:
-		m.compareTerms()
+		m.checkConnack()
 	case draining:
 		m.drain()
 	case replaying:
@@ -76,11 +76,11 @@ func (m *Move) step() {
 
 // pause begins to hold the client at the end of its current packet, unless the move has become impossible by then.
 func (m *Move) pause() {
-	m.completePacket(Client, Old, client)
-	if _, impossible := m.Ready(); impossible { // In this phase, the only decision that Ready can report is a refusal.
+	m.completePacket(Client, Old, clientToNode)
+	if obstacle, _ := m.Ready(); obstacle != None {
 		return
 	}
-	if !m.session.atBoundary(client) {
+	if !m.session.atBoundary(clientToNode) {
 		return
 	}
 	m.clientPings = m.session.pings
@@ -123,7 +123,7 @@ func (m *Move) mayRespondToPings() bool {
 	if m.phase == finished || m.session.Obstacle() != None {
 		return false
 	}
-	betweenPackets := m.session.atBoundary(client) && m.session.atBoundary(server)
+	betweenPackets := m.session.atBoundary(clientToNode) && m.session.atBoundary(nodeToClient)
 	return betweenPackets && m.session.pings == 0
 }
 
@@ -139,7 +139,7 @@ func (m *Move) respondToPings() {
 		}
 		rest = rest[len(packet):]
 		if packet[0] == mqtt.PingreqType {
-			m.deliver([]byte{mqtt.PingrespType, 0})
+			m.sendToClient([]byte{mqtt.PingrespType, 0})
 		} else {
 			kept = append(kept, packet...)
 		}
@@ -148,10 +148,10 @@ func (m *Move) respondToPings() {
 
 // readOld passes on the old node's packets, except for its DISCONNECT and the responses to pingOld.
 func (m *Move) readOld() {
-	if m.phase == rescuing {
+	if m.phase == rescuingWill {
 		return
 	}
-	m.completePacket(Old, Client, server)
+	m.completePacket(Old, Client, nodeToClient)
 	for {
 		packet, body, problem := m.nextPacket(Old)
 		if problem != None {
@@ -170,7 +170,7 @@ func (m *Move) readOld() {
 		case pingresp:
 			m.routePingresp(packet)
 		default:
-			m.deliver(packet)
+			m.sendToClient(packet)
 		}
 	}
 }
@@ -185,10 +185,10 @@ func (m *Move) ignoreOld() {
 func (m *Move) routePingresp(packet []byte) {
 	switch {
 	case m.ownPings == 0:
-		m.deliver(packet)
+		m.sendToClient(packet)
 	case m.clientPings > 0:
 		m.clientPings--
-		m.deliver(packet)
+		m.sendToClient(packet)
 	default:
 		m.ownPings--
 	}
@@ -202,8 +202,9 @@ func disconnectCode(body []byte) byte {
 	return body[0]
 }
 
-// compareTerms reads the new node's CONNACK, and ends the connection if its limits or timeouts conflict with the client's first CONNACK.
-func (m *Move) compareTerms() {
+// checkConnack reads the new node's CONNACK, and ends the connection if its limits or timeouts conflict with the client's first CONNACK.
+// Otherwise it pings the new node, and begins draining.
+func (m *Move) checkConnack() {
 	packet, _, problem := m.nextPacket(New)
 	if packet == nil {
 		m.awaitNew(problem)
@@ -211,8 +212,8 @@ func (m *Move) compareTerms() {
 	}
 	_, properties, _ := parseConnack(packet, m.session.level)  // The caller has checked the CONNACK.
 	connect, _ := mqtt.SplitConnect([]byte(m.session.connect)) // Session.Init has checked the CONNECT.
-	offered := newTerms(&connect, properties)
-	if !offered.honours(m.session.terms.Value()) {
+	offered := newNegotiatedParams(&connect, properties)
+	if !offered.honours(m.session.negotiated.Value()) {
 		m.end(LimitsDiffer)
 		return
 	}
@@ -227,7 +228,7 @@ func (m *Move) drain() {
 		return
 	}
 	if !m.oldEndedCleanly() {
-		m.fail(cmp.Or(m.result.Reason, OldNodeClosed), m.closed[New])
+		m.endOrRescueWill(cmp.Or(m.result.Reason, OldNodeClosed), m.closed[New])
 		return
 	}
 	m.in[Old] = nil
@@ -240,7 +241,7 @@ func (m *Move) oldEndedCleanly() bool {
 	switch {
 	case m.result.Reason != None: // The old node has sent a packet that could not be passed on.
 		return false
-	case !m.session.atBoundary(server): // The client has only a part of a packet.
+	case !m.session.atBoundary(nodeToClient): // The client has only a part of a packet.
 		return false
 	case m.oldReportedTakeover:
 		return true
@@ -270,10 +271,10 @@ func (m *Move) replay() {
 			m.resume(New, Result{Outcome: Moved})
 		case disconnect:
 			m.nodeDisconnect = packet
-			m.oldReportedTakeover = false
+			m.oldReportedTakeover = false // Otherwise end would hide this DISCONNECT from the client.
 			m.end(NewNodeClosed)
 		default:
-			m.fail(UnexpectedPacket, m.closed[New])
+			m.endOrRescueWill(UnexpectedPacket, m.closed[New])
 		}
 	}
 }
@@ -283,19 +284,19 @@ func (m *Move) replay() {
 func (m *Move) deliverOnce(packet, body []byte) {
 	repeated := packet[0]&dupFlag != 0 && hasPacketID(packet[0])
 	if !repeated {
-		m.deliver(packet)
+		m.sendToClient(packet)
 		return
 	}
 	id, ok := packetID(body)
 	if !ok {
-		m.fail(UnexpectedPacket, m.closed[New])
+		m.endOrRescueWill(UnexpectedPacket, m.closed[New])
 		return
 	}
 	if m.session.isUnacked(id) {
 		return
 	}
 	packet[0] &^= dupFlag
-	m.deliver(packet)
+	m.sendToClient(packet)
 }
 
 // packetID returns the identifier that follows the topic of a PUBLISH.
@@ -310,15 +311,15 @@ func packetID(body []byte) (uint16, bool) {
 	return binary.BigEndian.Uint16(body[start:]), true
 }
 
-// awaitNew keeps waiting for the new node, unless there is a problem with its packet, it has closed, or the timeout has passed.
 func (m *Move) awaitNew(problem Reason) {
+	const newMayHaveDied = true
 	switch {
 	case problem != None:
-		m.fail(problem, m.closed[New])
+		m.endOrRescueWill(problem, m.closed[New])
 	case m.closed[New]:
-		m.fail(NewNodeClosed, true)
+		m.endOrRescueWill(NewNodeClosed, newMayHaveDied)
 	case m.ticks >= newNodeTimeoutTicks:
-		m.fail(TimedOut, true)
+		m.endOrRescueWill(TimedOut, newMayHaveDied)
 	}
 }
 
@@ -337,25 +338,24 @@ func (m *Move) nextPacket(from Peer) (packet, body []byte, problem Reason) {
 }
 
 // completePacket passes on the rest of a packet that began before the move.
-func (m *Move) completePacket(from, to Peer, sender side) {
-	st := m.session.position(sender)
+func (m *Move) completePacket(from, to Peer, dir direction) {
+	st := m.session.parser(dir)
 	if st.Step == firstByte {
 		return
 	}
-	n := m.session.follow(sender, &st, m.in[from])
-	m.session.setPosition(sender, st)
+	n := m.session.follow(dir, &st, m.in[from])
+	m.session.setParser(dir, st)
 	m.out[to] = append(m.out[to], m.in[from][:n]...)
 	m.in[from] = m.in[from][n:]
 }
 
-// deliver sends bytes to the client, and updates the session.
-func (m *Move) deliver(p []byte) {
+// sendToClient also updates the session.
+func (m *Move) sendToClient(p []byte) {
 	m.session.FromServer(p)
 	m.out[Client] = append(m.out[Client], p...)
 }
 
-// release sends the client's held bytes to a node.
-func (m *Move) release(node Peer) {
+func (m *Move) sendHeldTo(node Peer) {
 	m.session.FromClient(m.in[Client])
 	m.out[node] = append(m.out[node], m.in[Client]...)
 	m.in[Client] = nil

@@ -7,30 +7,32 @@ import (
 	"unique"
 )
 
-// saved is the state of a [Session], which an upgrade of mqedge passes to the next process. Session documents the fields. That process may
-// have an older or newer version, so fields are only added, and keep their meaning.
+// saved is the state of a [Session], which an upgrade of mqedge passes to the next process. That process may have an older or newer
+// version, so fields are only added, and keep their meaning.
 type saved struct {
 	Connect          []byte
-	Terms            terms
-	Client, Server   stream
-	Strays           []uint16
-	RunStart, RunLen uint16
-	Pings            uint16
-	Obstacle         Reason
+	Terms            negotiatedParams
+	Client, Server   parserState
+	Strays           []uint16 // Unacknowledged packet identifiers outside the range below.
+	RunStart, RunLen uint16   // A range of unacknowledged packet identifiers.
+	Pings            uint16   // The client's unanswered PINGREQs.
+	Obstacle         Reason   // Why the client cannot move, or None.
 }
 
 // isUsable reports whether this version of mqedge can move the saved client. A newer version may have saved values that this one lacks.
 func (v *saved) isUsable() bool {
-	canMove := Classify(v.Connect, false) == None
+	const overWebSocket = false // A Session does not know its transport.
+	const lastStep = lost
+	canMove := Classify(v.Connect, overWebSocket) == None
 	knownObstacle := int(v.Obstacle) < len(reasons)
-	knownSteps := v.Client.Step <= lost && v.Server.Step <= lost
+	knownSteps := v.Client.Step <= lastStep && v.Server.Step <= lastStep
 	return canMove && knownObstacle && knownSteps
 }
 
 // Save encodes the Session for [Session.Restore]. The result contains the password. Save must not be called during a move.
 func (s *Session) Save() []byte {
 	b, _ := json.Marshal(saved{ // Numbers and bytes can always be encoded.
-		Connect: []byte(s.connect), Terms: s.terms.Value(), Client: s.position(client), Server: s.position(server),
+		Connect: []byte(s.connect), Terms: s.negotiated.Value(), Client: s.parser(clientToNode), Server: s.parser(nodeToClient),
 		Strays: slices.Sorted(maps.Keys(s.strays())), RunStart: s.runStart, RunLen: s.runLen, Pings: s.pings, Obstacle: s.Obstacle(),
 	})
 	return b
@@ -43,13 +45,13 @@ func (s *Session) Restore(b []byte) bool {
 		return false
 	}
 	s.connect = string(v.Connect)
-	s.terms = unique.Make(v.Terms)
+	s.negotiated = unique.Make(v.Terms)
 	s.level = v.Terms.Level
 	s.runStart, s.runLen = v.RunStart, v.RunLen
 	s.pings = v.Pings
 	s.setObstacle(v.Obstacle)
-	s.setPosition(client, v.Client)
-	s.setPosition(server, v.Server)
+	s.setParser(clientToNode, v.Client)
+	s.setParser(nodeToClient, v.Server)
 	for _, id := range v.Strays {
 		s.addStray(id)
 	}

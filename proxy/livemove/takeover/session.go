@@ -14,12 +14,13 @@ import (
 //
 // Every idle connection has a Session, so the fields are arranged to fit into 48 bytes.
 type Session struct {
-	connect  string // The CONNECT for the next node. It contains the password.
-	terms    unique.Handle[terms]
-	overflow *overflow // nil while it would be empty
+	connect    string // The CONNECT for the next node. It contains the password.
+	negotiated unique.Handle[negotiatedParams]
+	active     *activeState // nil while it would be empty
 
-	// The packet identifiers of the messages that the client has not acknowledged yet. Brokers count upwards and clients acknowledge in
-	// order, so the identifiers nearly always form one consecutive range, the run. Any others are strays, and are kept in overflow.
+	// The packet identifiers of the messages that the client has not acknowledged yet. The next node retransmits these messages, and the
+	// move drops those copies. Brokers count upwards and clients acknowledge in order, so the identifiers nearly always form one
+	// consecutive range, the run. Any others are strays, and are kept in active.
 	runStart, runLen uint16
 
 	obstacle atomic.Uint32 // a Reason
@@ -27,16 +28,16 @@ type Session struct {
 	level    byte
 }
 
-// overflow is the part of a Session that an idle connection does not need.
-type overflow struct {
-	streams [2]stream           // The parser state, by side. It is zero between packets.
+// activeState is the part of a Session that an idle connection does not need.
+type activeState struct {
+	parsers [2]parserState      // By direction. Each is zero between packets.
 	strays  map[uint16]struct{} // Unacknowledged identifiers outside the run.
 }
 
-func (o *overflow) isEmpty() bool { return o.streams == [2]stream{} && len(o.strays) == 0 }
+func (a *activeState) isEmpty() bool { return a.parsers == [2]parserState{} && len(a.strays) == 0 }
 
 // Init initialises a zero Session from a client's CONNECT and the CONNACK that it received. If the client can never move, it returns the
-// reason. The node must have been sent what [Prepare] returned.
+// reason. Init assumes that the current node got the CONNECT as [Prepare] rewrites it.
 func (s *Session) Init(connect, connack []byte) Reason {
 	f, err := mqtt.SplitConnect(Prepare(connect))
 	if err != nil {
@@ -49,7 +50,7 @@ func (s *Session) Init(connect, connack []byte) Reason {
 	if !ok {
 		return Malformed
 	}
-	if response.ReasonCode != 0 {
+	if response.ReasonCode != 0 { // A refused connection is about to close.
 		return Closing
 	}
 	if len(f.ClientID) == 0 {
@@ -62,7 +63,7 @@ func (s *Session) Init(connect, connack []byte) Reason {
 	// The next node must not use topic aliases, because it could define one in a retransmission that the move drops.
 	f.Properties = f.Properties.Without(mqtt.TopicAliasMaximum)
 	s.connect = string(f.Append(make([]byte, 0, 512)))
-	s.terms = unique.Make(newTerms(&f, properties))
+	s.negotiated = unique.Make(newNegotiatedParams(&f, properties))
 	s.level = f.Level
 	return None
 }
@@ -94,37 +95,36 @@ func (s *Session) CleanConnect() []byte {
 func (s *Session) String() string { return "takeover.Session" }
 
 // FromClient parses the next bytes from the client.
-func (s *Session) FromClient(p []byte) { s.followAll(client, p) }
+func (s *Session) FromClient(p []byte) { s.followAll(clientToNode, p) }
 
 // FromServer parses the next bytes from the server.
-func (s *Session) FromServer(p []byte) { s.followAll(server, p) }
+func (s *Session) FromServer(p []byte) { s.followAll(nodeToClient, p) }
 
 // ClientSkippable returns how many of the next bytes from the client need not be passed to FromClient.
-func (s *Session) ClientSkippable() int { return s.position(client).skippable() }
+func (s *Session) ClientSkippable() int { return s.parser(clientToNode).skippable() }
 
 // SkipClient advances by n bytes from the client without parsing them. If n exceeds ClientSkippable, the client can no longer move.
-func (s *Session) SkipClient(n int) { s.skip(client, n) }
+func (s *Session) SkipClient(n int) { s.skip(clientToNode, n) }
 
 // ServerSkippable is like ClientSkippable, for bytes from the server.
-func (s *Session) ServerSkippable() int { return s.position(server).skippable() }
+func (s *Session) ServerSkippable() int { return s.parser(nodeToClient).skippable() }
 
 // SkipServer is like SkipClient, for bytes from the server.
-func (s *Session) SkipServer(n int) { s.skip(server, n) }
+func (s *Session) SkipServer(n int) { s.skip(nodeToClient, n) }
 
-func (s *Session) hasWill() bool { return s.terms.Value().Will }
+func (s *Session) hasWill() bool { return s.negotiated.Value().Will }
 
-// followAll parses the next bytes of one side, packet by packet.
-func (s *Session) followAll(from side, p []byte) {
-	st := s.position(from)
+func (s *Session) followAll(dir direction, p []byte) {
+	st := s.parser(dir)
 	for len(p) > 0 {
-		p = p[s.follow(from, &st, p):]
+		p = p[s.follow(dir, &st, p):]
 	}
-	s.setPosition(from, st)
+	s.setParser(dir, st)
 }
 
-// skip passes over n bytes of one side. If any of them needed parsing, the packet boundaries are lost for good.
-func (s *Session) skip(from side, n int) {
-	st := s.position(from)
+// skip passes over n bytes of one direction. If any of them needed parsing, the packet boundaries are lost for good.
+func (s *Session) skip(dir direction, n int) {
+	st := s.parser(dir)
 	switch {
 	case n > st.skippable():
 		s.setObstacle(Malformed)
@@ -132,39 +132,38 @@ func (s *Session) skip(from side, n int) {
 	case n > 0 && st.Step != lost:
 		st.advance(n)
 	}
-	s.setPosition(from, st)
+	s.setParser(dir, st)
 }
 
-func (s *Session) position(from side) stream {
-	if s.overflow == nil {
-		return stream{}
+func (s *Session) parser(dir direction) parserState {
+	if s.active == nil {
+		return parserState{}
 	}
-	return s.overflow.streams[from]
+	return s.active.parsers[dir]
 }
 
-func (s *Session) atBoundary(from side) bool { return s.position(from).Step == firstByte }
+func (s *Session) atBoundary(dir direction) bool { return s.parser(dir).Step == firstByte }
 
-// setPosition stores a position, and frees the overflow if nothing in it is needed any more.
-func (s *Session) setPosition(from side, st stream) {
+// setParser stores a parser's state, and frees s.active if nothing in it is needed any more.
+func (s *Session) setParser(dir direction, st parserState) {
 	if st.Step != firstByte {
-		s.ensureOverflow().streams[from] = st
+		s.ensureActive().parsers[dir] = st
 		return
 	}
-	if s.overflow == nil {
+	if s.active == nil {
 		return
 	}
-	s.overflow.streams[from] = stream{}
-	if s.overflow.isEmpty() {
-		s.overflow = nil
+	s.active.parsers[dir] = parserState{}
+	if s.active.isEmpty() {
+		s.active = nil
 	}
 }
 
-// ensureOverflow returns the overflow, which it allocates if there is none.
-func (s *Session) ensureOverflow() *overflow {
-	if s.overflow == nil {
-		s.overflow = &overflow{}
+func (s *Session) ensureActive() *activeState {
+	if s.active == nil {
+		s.active = &activeState{}
 	}
-	return s.overflow
+	return s.active
 }
 
 // setObstacle records an obstacle, unless there is one already.
@@ -173,16 +172,16 @@ func (s *Session) setObstacle(obstacle Reason) {
 }
 
 // notePacketStart handles the first byte of a packet. A DISCONNECT from either side rules out a move, and the client's pings are counted.
-func (s *Session) notePacketStart(from side, first byte) {
+func (s *Session) notePacketStart(dir direction, first byte) {
 	switch kind := first >> 4; {
 	case kind == disconnect:
 		s.setObstacle(Closing)
-	case kind == pingreq && from == client:
+	case kind == pingreq && dir == clientToNode:
 		s.pings++
-		if s.pings == math.MaxUint16 {
+		if s.pings == math.MaxUint16 { // The counter is full, so the pings cannot be tracked any more.
 			s.setObstacle(Malformed)
 		}
-	case kind == pingresp && from == server:
+	case kind == pingresp && dir == nodeToClient:
 		if s.pings > 0 {
 			s.pings--
 		}
@@ -190,10 +189,10 @@ func (s *Session) notePacketStart(from side, first byte) {
 }
 
 func (s *Session) strays() map[uint16]struct{} {
-	if s.overflow == nil {
+	if s.active == nil {
 		return nil
 	}
-	return s.overflow.strays
+	return s.active.strays
 }
 
 // isUnacked reports whether the client was sent the message with this identifier, and has not acknowledged it.
@@ -240,9 +239,9 @@ func (s *Session) dropFirstOfRun() {
 }
 
 func (s *Session) addStray(id uint16) {
-	o := s.ensureOverflow()
-	if o.strays == nil {
-		o.strays = map[uint16]struct{}{}
+	a := s.ensureActive()
+	if a.strays == nil {
+		a.strays = map[uint16]struct{}{}
 	}
-	o.strays[id] = struct{}{}
+	a.strays[id] = struct{}{}
 }

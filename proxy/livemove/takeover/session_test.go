@@ -80,7 +80,7 @@ func TestPrepareOnlyDelaysAWillWhoseSessionEndsWithTheConnection(t *testing.T) {
 
 func TestOnlyLimitsThatAreNoStricterAreCompatible(t *testing.T) {
 	connect := mqtt.ConnectFields{Level: mqtt.Level5, KeepAlive: 60}
-	agreed := newTerms(&connect, mqtt.Properties{0x21, 0, 32})
+	agreed := newNegotiatedParams(&connect, mqtt.Properties{0x21, 0, 32})
 	for props, want := range map[string]bool{
 		"":                     true,
 		"\x21\x00\x21":         true,
@@ -95,7 +95,7 @@ func TestOnlyLimitsThatAreNoStricterAreCompatible(t *testing.T) {
 		"\x29\x00":             false,
 		"\x2a\x00":             false,
 	} {
-		if got := newTerms(&connect, mqtt.Properties(props)).honours(agreed); got != want {
+		if got := newNegotiatedParams(&connect, mqtt.Properties(props)).honours(agreed); got != want {
 			t.Errorf("properties %x: got %v", props, got)
 		}
 	}
@@ -117,7 +117,7 @@ func TestATopicAliasIsFoundAmongOtherPropertiesInPiecesOfAnySize(t *testing.T) {
 				}
 				return s.Obstacle()
 			}
-			if show() != None || show(others) != None || show(others, aliasProperty) != TopicAliases || !s.atBoundary(client) {
+			if show() != None || show(others) != None || show(others, aliasProperty) != TopicAliases || !s.atBoundary(clientToNode) {
 				t.Fatalf("pieces of %d bytes at QoS %d: obstacle %q", size, qos, s.Obstacle())
 			}
 		}

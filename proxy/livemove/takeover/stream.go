@@ -29,17 +29,16 @@ const (
 // hasPacketID reports whether a PUBLISH with this first byte has QoS 1 or 2.
 func hasPacketID(first byte) bool { return first&qosFlags != 0 }
 
-// side is the sender of a stream.
-type side uint8
+type direction uint8
 
 const (
-	client side = iota
-	server
+	clientToNode direction = iota
+	nodeToClient
 )
 
-// stream is the state of an incremental MQTT parser for one direction of a [Session]. The parser buffers nothing, and looks only for packet
+// parserState belongs to an incremental MQTT parser for one direction of a [Session]. The parser buffers nothing, and looks only for packet
 // boundaries, packet identifiers, and topic aliases in a client's PUBLISH. The fields are exported because they are saved for an upgrade.
-type stream struct {
+type parserState struct {
 	Left       uint32 // Remaining bytes of the packet. Within the fixed header, the part of the length decoded so far.
 	Properties uint32 // The value that Left will have at the end of the properties. Within their length field, the part decoded so far.
 	Value      uint16 // The two-byte integer that is being read, or the remaining bytes of a field that is being skipped.
@@ -78,7 +77,7 @@ const (
 )
 
 // skippable returns how many of the next bytes are of no interest.
-func (st stream) skippable() int {
+func (st parserState) skippable() int {
 	switch st.Step {
 	case remainder:
 		return int(st.Left)
@@ -91,14 +90,14 @@ func (st stream) skippable() int {
 }
 
 // advance passes over n skippable bytes.
-func (st *stream) advance(n int) {
+func (st *parserState) advance(n int) {
 	st.Left -= uint32(n)
 	st.Value -= uint16(n)
 	st.nextStepIfDone()
 }
 
 // nextStepIfDone moves on to the next step if the packet or a skipped field has ended.
-func (st *stream) nextStepIfDone() {
+func (st *parserState) nextStepIfDone() {
 	switch {
 	case st.Left == 0:
 		st.Step = firstByte
@@ -117,17 +116,17 @@ func (st *stream) nextStepIfDone() {
 }
 
 // follow parses p up to the end of the current packet at most, and returns the number of bytes consumed.
-func (s *Session) follow(from side, st *stream, p []byte) int {
+func (s *Session) follow(dir direction, st *parserState, p []byte) int {
 	for i := 0; i < len(p); {
 		switch st.Step {
 		case lost:
 			return len(p)
 		case firstByte:
-			*st = stream{First: p[i], Step: length1}
-			s.notePacketStart(from, st.First)
+			*st = parserState{First: p[i], Step: length1}
+			s.notePacketStart(dir, st.First)
 			i++
 		case length1, length2, length3, length4:
-			s.readLength(from, st, p[i])
+			s.readLength(dir, st, p[i])
 			i++
 		case remainder, topic, key, value:
 			n := min(st.skippable(), len(p)-i)
@@ -135,7 +134,7 @@ func (s *Session) follow(from side, st *stream, p []byte) int {
 			i += n
 		default:
 			st.Left--
-			s.readField(from, st, p[i])
+			s.readField(dir, st, p[i])
 			st.nextStepIfDone()
 			i++
 		}
@@ -147,7 +146,7 @@ func (s *Session) follow(from side, st *stream, p []byte) int {
 }
 
 // readLength reads a byte of the packet's length. After the last one it decides which fields are of interest.
-func (s *Session) readLength(from side, st *stream, b byte) {
+func (s *Session) readLength(dir direction, st *parserState, b byte) {
 	st.Left |= uint32(b&0x7f) << (7 * (st.Step - length1))
 	continues := b >= 0x80
 	switch {
@@ -158,7 +157,7 @@ func (s *Session) readLength(from side, st *stream, b byte) {
 		st.Step++
 	case st.Left == 0:
 		st.Step = firstByte
-	case from == client:
+	case dir == clientToNode:
 		st.Step = firstStepOfClient(st.First, s.level)
 	default:
 		st.Step = firstStepOfServer(st.First)
@@ -187,7 +186,7 @@ func firstStepOfServer(first byte) step {
 }
 
 // readField reads a byte of the variable header.
-func (s *Session) readField(from side, st *stream, b byte) {
+func (s *Session) readField(dir direction, st *parserState, b byte) {
 	switch st.Step {
 	case topicHigh, idHigh, keyHigh, valueHigh:
 		st.Value = uint16(b) << 8
@@ -200,7 +199,7 @@ func (s *Session) readField(from side, st *stream, b byte) {
 		st.Value = 0
 		st.Step = remainder
 		switch {
-		case from == server:
+		case dir == nodeToClient:
 			s.delivered(id)
 		case st.First>>4 == publish: // Of a client's PUBLISH, only the properties matter.
 			st.Step = propertiesLength1
@@ -215,7 +214,7 @@ func (s *Session) readField(from side, st *stream, b byte) {
 }
 
 // readPropertiesLength reads a byte of the length of the properties. After the last one it notes where the properties end.
-func (s *Session) readPropertiesLength(st *stream, b byte) {
+func (s *Session) readPropertiesLength(st *parserState, b byte) {
 	st.Properties |= uint32(b&0x7f) << (7 * (st.Step - propertiesLength1))
 	continues := b >= 0x80
 	tooManyBytes := continues && st.Step == propertiesLength4
@@ -233,17 +232,17 @@ func (s *Session) readPropertiesLength(st *stream, b byte) {
 }
 
 // readPropertyID decides how to skip the value of a property in a client's PUBLISH. A topic alias or an unknown property rules out a move.
-func (s *Session) readPropertyID(st *stream, id mqtt.Property) {
-	switch size, strings := id.Layout(); {
+func (s *Session) readPropertyID(st *parserState, id mqtt.Property) {
+	switch intSize, stringCount := id.Layout(); {
 	case id == mqtt.TopicAlias: // Aliases belong to the connection, so the next node would not know them.
 		s.setObstacle(TopicAliases)
 		st.Step = remainder
-	case size > 0:
-		st.Value = uint16(size)
+	case intSize > 0:
+		st.Value = uint16(intSize)
 		st.Step = value
-	case strings == 1:
+	case stringCount == 1:
 		st.Step = valueHigh
-	case strings == 2:
+	case stringCount == 2:
 		st.Step = keyHigh
 	default:
 		s.setObstacle(Malformed)
