@@ -56,18 +56,18 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 	if !s.Changes(c) {
 		return nil, nil
 	}
-	t := &Translator{terms: terms{Level: c.Level, Bridge: f.Bridge(), Expiry: c.Expiry}}
+	t := &Translator{params: terms{Level: c.Level, Bridge: f.Bridge(), Expiry: c.Expiry}}
 	if t.Translates() {
 		if valid := f.ToLevel5(); !valid {
 			return nil, nil
 		}
 		if !c.CleanStart {
-			t.terms.Expiry = s.SessionExpiry
+			t.params.Expiry = s.SessionExpiry
 		}
 	}
-	if !s.exempts(t.terms.Expiry) {
-		t.terms.Grace = s.Grace
-		f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.terms.Expiry, s.Grace))
+	if !s.exempts(t.params.Expiry) {
+		t.params.Grace = s.Grace
+		f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.params.Expiry, s.Grace))
 	}
 	// A takeover would publish a will without a delay, so add the delay even if the expiry stays 0. With that expiry, a real disconnect
 	// ends the session, which still publishes the will at once.
@@ -75,7 +75,8 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 		f.WillProperties = f.WillProperties.With(mqtt.WillDelay, s.Grace)
 	}
 	if webSocket {
-		t.frames = ws.NewDecoder(true)
+		const fromClient = true
+		t.frames = ws.NewDecoder(fromClient)
 	}
 	return f.Append(nil), t
 }

@@ -5,27 +5,28 @@ import "io"
 // This file translates the packets of an endpoint that speaks MQTT 5 for a client that speaks MQTT 3. The translation removes the
 // properties, and the reason codes that MQTT 3 lacks.
 
-// fromServer appends the translation of a packet's header, which is all fields before the properties. It sets t.down to drop or copy the
-// rest of the packet. It appends nothing while h is incomplete. MQTT 3 has no DISCONNECT from the server, so that packet returns io.EOF.
-func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
-	d := &t.down
+// translateEndpointHeader appends the translation of the fields before a packet's properties, or nothing while they are incomplete. It sets
+// t.toClient to drop or copy the rest of the packet. MQTT 3 has no DISCONNECT from the server, so that packet returns io.EOF.
+func (t *Translator) translateEndpointHeader(dst []byte, h *header) ([]byte, error) {
+	const restIsPayload, restIsCodes = false, true
+	d := &t.toClient
 	switch kind := h.bytes[0] >> 4; kind {
 	case publish:
 		if h.skipTopicAndID() {
-			dst = d.dropProperties(dst, h, false)
+			dst = d.dropProperties(dst, h, restIsPayload)
 		}
 	case suback:
-		if h.skip(packetIDSize) {
-			dst = d.dropProperties(dst, h, true)
+		if h.advance(packetIDSize) {
+			dst = d.dropProperties(dst, h, restIsCodes)
 		}
 	case puback, pubrec, pubrel, pubcomp, unsuback:
-		if h.skip(packetIDSize) {
-			dst = h.appendWithLength(dst, packetIDSize, h.pos)
+		if h.advance(packetIDSize) {
+			dst = h.appendWithLength(dst, packetIDSize, h.pos) // The new Remaining Length, and the offset to copy up to.
 			d.Drop = uint32(h.left())
 		}
 	case connack:
-		if h.skip(2) {
-			flags, code := h.bytes[h.body], h.bytes[h.body+1]
+		if h.advance(2) {
+			flags, code := h.bytes[h.bodyStart], h.bytes[h.bodyStart+1]
 			dst = appendConnack(dst, flags, code)
 			d.Drop = uint32(h.left())
 		}
@@ -33,7 +34,7 @@ func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 		dst = h.appendWithLength(dst, 0, h.pos)
 		d.Drop = uint32(h.left())
 	case disconnect:
-		if h.left() == 0 || h.skip(1) { // Wait for the reason code, so that mqtt.Follower can record it before the stream ends.
+		if h.left() == 0 || h.advance(1) { // Wait for the reason code, so that mqtt.Follower can record it before the stream ends.
 			return dst, io.EOF
 		}
 	default:
@@ -58,7 +59,8 @@ func (d *direction) dropProperties(dst []byte, h *header, codes bool) []byte {
 	d.Drop = uint32(properties)
 	d.Copy = uint32(rest)
 	d.Codes = codes
-	return h.appendWithLength(dst, fieldsEnd-h.body+rest, fieldsEnd)
+	newLength := fieldsEnd - h.bodyStart + rest
+	return h.appendWithLength(dst, newLength, fieldsEnd)
 }
 
 // simplifyCodes replaces each failure code of a SUBACK with 0x80, the only failure code of MQTT 3.1.1 (section 3.9.3).
@@ -107,6 +109,7 @@ func RefusesVersion(code byte) bool {
 // RefusesPacket reports whether the code of a CONNACK may mean that the CONNECT is malformed, rather than that the client is refused. EMQX
 // responds with Packet Too Large to every MQTT 5 CONNECT that it cannot parse. With MQTT 3, it just closes the connection.
 func RefusesPacket(code byte) bool {
+	// ReturnCode maps 0x80 to 0x84, such as Malformed Packet, to returnUnacceptableVersion.
 	return code == packetTooLarge || ReturnCode(code) == returnUnacceptableVersion
 }
 

@@ -14,7 +14,6 @@ import (
 // fields before the properties: the fixed header, a topic, a packet identifier and the length of the properties.
 const MaxHeld = 5 + 2 + 65535 + 2 + 4
 
-// packetIDSize is the size of a packet identifier.
 const packetIDSize = 2
 
 // ErrMalformed is part of the error for bytes that cannot be translated.
@@ -37,12 +36,12 @@ const (
 	auth        = 15
 )
 
-// Translator rewrites the bytes of one connection after the client's CONNECT, mainly between a client's MQTT 3 and the endpoint's MQTT 5.
-// It is not safe for concurrent use.
+// Translator rewrites the bytes of one connection after the client's CONNECT. It translates between an MQTT 3 client and the server, an
+// endpoint that speaks MQTT 5. For an MQTT 5 client, it changes only the session expiry in DISCONNECT. It is not safe for concurrent use.
 type Translator struct {
-	up, down direction // From the client, and from the endpoint.
-	terms    terms
-	frames   *ws.Decoder // It decodes the client's frames, and is nil without WebSocket.
+	toEndpoint, toClient direction
+	params               terms
+	frames               *ws.Decoder // It decodes the client's frames, and is nil without WebSocket.
 }
 
 // terms has the values from the client's CONNECT that later packets depend on.
@@ -53,7 +52,7 @@ type terms struct {
 	Bridge bool   // The client is another broker.
 }
 
-// direction is the parser state for the packets of one sender. The fields are exported because they are saved for an upgrade.
+// direction is the parser state for the packets of one sender. The fields are exported because an upgrade of mqedge saves them.
 type direction struct {
 	Held    []byte // An incomplete header.
 	Drop    uint32 // How many of the next bytes are dropped.
@@ -64,20 +63,21 @@ type direction struct {
 }
 
 // Translates reports whether the client and the endpoint speak different versions.
-func (t *Translator) Translates() bool { return t.terms.Level != mqtt.Level5 }
+func (t *Translator) Translates() bool { return t.params.Level != mqtt.Level5 }
 
-// HasGrace reports whether the session expiry is at least terms.Grace, so that the session outlives the connection.
-func (t *Translator) HasGrace() bool { return t.terms.Grace > 0 }
+// HasGrace reports whether the minimum session expiry, [Settings].Grace, applies to the client, so that the session outlives the
+// connection.
+func (t *Translator) HasGrace() bool { return t.params.Grace > 0 }
 
 // FromClient appends the translation of the client's next bytes to dst. After an error, out has the translation up to the malformed packet,
 // and all later bytes are dropped.
 func (t *Translator) FromClient(dst, p []byte) (out []byte, err error) {
 	if t.frames == nil {
-		return t.rewrite(&t.up, dst, p)
+		return t.rewrite(&t.toEndpoint, dst, p)
 	}
 	out = t.frames.Rewrite(dst, p, func(payload []byte) (packets []byte) {
 		if err == nil {
-			packets, err = t.rewrite(&t.up, nil, payload)
+			packets, err = t.rewrite(&t.toEndpoint, nil, payload)
 		}
 		return packets
 	})
@@ -90,11 +90,11 @@ func (t *Translator) FromServer(dst, p []byte) ([]byte, error) {
 	if !t.Translates() {
 		return p, nil
 	}
-	return t.rewrite(&t.down, dst, p)
+	return t.rewrite(&t.toClient, dst, p)
 }
 
 // Buffered returns the memory that incomplete headers take.
-func (t *Translator) Buffered() int { return cap(t.up.Held) + cap(t.down.Held) }
+func (t *Translator) Buffered() int { return cap(t.toEndpoint.Held) + cap(t.toClient.Held) }
 
 // rewrite appends the translation of the next bytes of one direction to dst. The header of each packet is translated, and decides how many
 // of the bytes after it are dropped and copied. An error ends the direction.
@@ -148,18 +148,18 @@ func (t *Translator) completeHeader(d *direction, dst, p []byte) (_ []byte, take
 // translateHeader appends the translation of the header at the start of b, sets d.Drop and d.Copy for the bytes after it, and returns its
 // size. If b is too short, it changes nothing, and size is greater than len(b): the number of bytes needed to get further.
 func (t *Translator) translateHeader(d *direction, dst, b []byte) (_ []byte, size int, err error) {
-	if d.Filters > 0 {
+	if inSubscribe := d.Filters > 0; inSubscribe {
 		return t.translateFilter(dst, b)
 	}
 	h := header{bytes: b, pos: 1, end: MaxHeld}
 	length := h.readVarint()
-	h.body = h.pos
+	h.bodyStart = h.pos
 	h.end = h.pos + length
 	if h.complete() {
-		if d == &t.up {
-			dst = t.fromClient(dst, &h)
+		if d == &t.toEndpoint {
+			dst = t.translateClientHeader(dst, &h)
 		} else {
-			dst, err = t.fromServer(dst, &h)
+			dst, err = t.translateEndpointHeader(dst, &h)
 		}
 	}
 	switch {
@@ -173,10 +173,10 @@ func (t *Translator) translateHeader(d *direction, dst, b []byte) (_ []byte, siz
 
 // header is a cursor over the fields at the start of a packet. Once a read has run out of bytes or has failed, further reads do nothing.
 type header struct {
-	bytes     []byte // The input, which may be shorter or longer than the packet.
-	pos       int    // The end of the fields that were read. It exceeds len(bytes) if the last field is incomplete.
-	body, end int    // The offsets at which the packet's body begins and ends.
-	malformed bool
+	bytes          []byte // The input, which may be shorter or longer than the packet.
+	pos            int    // The end of the fields that were read. It exceeds len(bytes) if the last field is incomplete.
+	bodyStart, end int    // The offsets at which the packet's body begins and ends.
+	malformed      bool
 }
 
 // complete reports whether all fields that were read are valid and within the bytes.
@@ -185,8 +185,8 @@ func (h *header) complete() bool { return !h.malformed && h.pos <= len(h.bytes) 
 // left returns the number of bytes of the packet that have not been read.
 func (h *header) left() int { return h.end - h.pos }
 
-// skip reads n bytes, and reports whether they are there. Reading beyond the end of the packet makes it malformed.
-func (h *header) skip(n int) bool {
+// advance reads n bytes, and reports whether they are there. Reading beyond the end of the packet makes it malformed.
+func (h *header) advance(n int) bool {
 	if h.complete() {
 		h.malformed = n > h.left()
 		h.pos += n
@@ -196,16 +196,16 @@ func (h *header) skip(n int) bool {
 
 // skipString skips a string (MQTT 5.0 section 1.5.4).
 func (h *header) skipString() bool {
-	if !h.skip(2) {
+	if !h.advance(2) {
 		return false
 	}
 	length := binary.BigEndian.Uint16(h.bytes[h.pos-2:])
-	return h.skip(int(length))
+	return h.advance(int(length))
 }
 
 // readVarint reads a variable byte integer (MQTT 5.0 section 1.5.5).
 func (h *header) readVarint() (value int) {
-	for shift := 0; h.skip(1); shift += 7 {
+	for shift := 0; h.advance(1); shift += 7 {
 		b := h.bytes[h.pos-1]
 		value |= int(b&0x7f) << shift
 		if b < 0x80 {
@@ -225,11 +225,11 @@ func (h *header) skipTopicAndID() bool {
 	if h.bytes[0]&qosFlags == 0 {
 		return true
 	}
-	return h.skip(packetIDSize)
+	return h.advance(packetIDSize)
 }
 
 // appendWithLength appends the fixed header with a new Remaining Length, and then the body up to the offset upTo.
 func (h *header) appendWithLength(dst []byte, length, upTo int) []byte {
 	dst = binary.AppendUvarint(append(dst, h.bytes[0]), uint64(length))
-	return append(dst, h.bytes[h.body:upTo]...)
+	return append(dst, h.bytes[h.bodyStart:upTo]...)
 }

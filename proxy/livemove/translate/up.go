@@ -7,15 +7,15 @@ import (
 )
 
 // This file translates the packets of an MQTT 3 client for an endpoint that expects MQTT 5. Each function handles a packet's header, and
-// records in t.up how many bytes follow it. [Translator.rewrite] then passes those bytes on.
+// records in t.toEndpoint how many bytes follow it. [Translator.rewrite] then passes those bytes on.
 
 // Subscription options that MQTT 3.1.1 lacks (MQTT 5.0 section 3.8.3.1). EMQX ignores these bits for older clients, but sets
 // retainAsPublished for bridges. translateFilter does the same.
 const noLocal, retainAsPublished = 0x04, 0x08
 
-// fromClient appends the translation of the header of a client's packet. An MQTT 3 client's PUBLISH, SUBSCRIBE and UNSUBSCRIBE get the
+// translateClientHeader appends the translation of a packet's header. An MQTT 3 client's PUBLISH, SUBSCRIBE and UNSUBSCRIBE get the
 // empty properties that MQTT 5 requires. All other packets pass unchanged, except for some DISCONNECTs.
-func (t *Translator) fromClient(dst []byte, h *header) []byte {
+func (t *Translator) translateClientHeader(dst []byte, h *header) []byte {
 	kind := h.bytes[0] >> 4
 	if kind == disconnect {
 		return t.translateDisconnect(dst, h)
@@ -26,13 +26,13 @@ func (t *Translator) fromClient(dst []byte, h *header) []byte {
 	switch kind {
 	case publish:
 		h.skipTopicAndID()
-		return insertEmptyProperties(dst, h, &t.up.Copy)
+		return insertEmptyProperties(dst, h, &t.toEndpoint.Copy)
 	case unsubscribe:
-		h.skip(packetIDSize)
-		return insertEmptyProperties(dst, h, &t.up.Copy)
+		h.advance(packetIDSize)
+		return insertEmptyProperties(dst, h, &t.toEndpoint.Copy)
 	case subscribe:
-		h.skip(packetIDSize)
-		return insertEmptyProperties(dst, h, &t.up.Filters)
+		h.advance(packetIDSize)
+		return insertEmptyProperties(dst, h, &t.toEndpoint.Filters)
 	}
 	if invalidBeforeMQTT5(kind, h.left()) {
 		h.malformed = true
@@ -55,14 +55,14 @@ func invalidBeforeMQTT5(kind byte, length int) bool {
 
 // passUnchanged appends what was read of a client's packet, and lets the rest of the packet follow as it is.
 func (t *Translator) passUnchanged(dst []byte, h *header) []byte {
-	t.up.Copy = uint32(h.left())
+	t.toEndpoint.Copy = uint32(h.left())
 	return append(dst, h.bytes[:h.pos]...)
 }
 
 // insertEmptyProperties appends the fields that h has read, followed by empty properties, and stores the number of remaining bytes of the
 // packet in *rest. It appends nothing while h is incomplete.
 func insertEmptyProperties(dst []byte, h *header, rest *uint32) []byte {
-	length := h.end - h.body + 1 // Empty properties take one byte.
+	length := h.end - h.bodyStart + 1 // Empty properties take one byte.
 	if length > mqtt.MaxLength {
 		h.malformed = true
 	}
@@ -75,16 +75,16 @@ func insertEmptyProperties(dst []byte, h *header, rest *uint32) []byte {
 
 // translateFilter appends the next topic filter of a SUBSCRIBE with adjusted options. The results are as for [Translator.translateHeader].
 func (t *Translator) translateFilter(dst, b []byte) (_ []byte, size int, err error) {
-	h := header{bytes: b, end: int(t.up.Filters)}
-	complete := h.skipString() && h.skip(1) // The filter is followed by one byte of options.
+	h := header{bytes: b, end: int(t.toEndpoint.Filters)}
+	complete := h.skipString() && h.advance(1) // The filter is followed by one byte of options.
 	if complete {
 		options := b[h.pos-1] &^ (noLocal | retainAsPublished)
-		if t.terms.Bridge {
+		if t.params.Bridge {
 			options |= retainAsPublished
 		}
 		dst = append(dst, b[:h.pos-1]...)
 		dst = append(dst, options)
-		t.up.Filters = uint32(h.left())
+		t.toEndpoint.Filters = uint32(h.left())
 	}
 	if h.malformed {
 		return dst, 0, fmt.Errorf("%w of type %d", ErrMalformed, subscribe)
