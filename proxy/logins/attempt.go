@@ -12,10 +12,12 @@ type Attempt struct {
 // Client identifies who connects, by hashes of its name and addresses.
 type Client struct {
 	Name    uint64 // The hash of its client id or of the name in its certificate. It is 0 if neither is known.
-	Address uint64
+	Address uint64 // The hash of its IP address.
 	Peer    uint64 // The hash of the TCP peer's address, which may be a load balancer's. It may be 0.
-	Port    uint16
+	Port    uint16 // The client's source port.
 }
+
+func (c Client) hasName() bool { return c.Name != 0 }
 
 func (c Client) identity() uint64 { return cmp.Or(c.Name, c.Address) }
 

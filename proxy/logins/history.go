@@ -14,17 +14,19 @@ const (
 	// deadConnectionTime is how long a device's dead connection may still count as open while its new logins already fail.
 	deadConnectionTime = 5 * time.Minute
 
-	// History.Lead, the number of failed minus served attempts, is clamped to these bounds, so that only the latest attempts count.
-	minLead, maxLead = -5, 10
-	// minFailures is the History.Lead from which even a single failing device is reported, if the fleet is missing.
-	minFailures = 5
+	// The net failures (History.Lead) are the failed minus the successful attempts. They are clamped so that only the latest attempts count.
+	minNetFailures, maxNetFailures = -5, 10
+	// If the fleet is missing, this many net failures are reported even if they come from a single device.
+	netFailuresToReport = 5
 
 	// A lockout is reported when a number of devices fail without a success in between. That number is the fleet's size, clamped to these
 	// bounds. Fewer devices could fail in a row by chance.
 	minLockedOut, maxLockedOut = 2, 5
-	// The level is Refusing if many clients fail: 1 % of the connected clients, clamped to these bounds. maxMany clients fit into a [Log].
-	// minFleet is also the smallest number of lost connections that counts as a lost fleet.
-	minFleet, maxMany = 10, 1000
+
+	// minSignificant is the minimum for the thresholds of "many" failing clients or lost connections.
+	minSignificant = 10
+	// alwaysSignificant caps thresholds that grow with the fleet, because a [Log] holds only a few thousand failing clients.
+	alwaysSignificant = 1000
 )
 
 // Level is the severity of the login failures at a [Subject]. An upgrade passes the numeric values to the next process.
@@ -44,15 +46,15 @@ type History struct {
 	Clients   int     `json:"clients,omitempty"`   // How many clients fail. It is 0 if the level is Fine.
 	Addresses int     `json:"addresses,omitempty"` // How many addresses they have. Older versions do not pass it on.
 	Cause     Failure `json:"cause,omitzero"`      // Why most of them fail.
-	Through   string  `json:"through,omitempty"`   // The listener of the latest failure.
+	Through   string  `json:"through,omitempty"`   // The name of the listener at which an attempt last failed.
 
 	Connected int       `json:"connected,omitempty"`
-	Fleet     [2]Fleet  `json:"fleet"`              // In this period and the previous one.
+	Fleet     [2]Fleet  `json:"fleet"`              // The counts of this period and of the previous one.
 	Began     time.Time `json:"began"`              // When this period began.
 	WholeAt   time.Time `json:"whole_at,omitzero"`  // When nearly all of the fleet was last connected.
-	ServedAt  time.Time `json:"served_at,omitzero"` // The latest login that was served.
+	ServedAt  time.Time `json:"served_at,omitzero"` // The latest successful login.
 	FineAt    time.Time `json:"fine_at,omitzero"`   // When the level was last Fine.
-	Lead      int       `json:"lead,omitempty"`     // Failed minus served attempts, clamped to minLead and maxLead.
+	Lead      int       `json:"lead,omitempty"`     // The net failures: failed minus successful attempts.
 
 	pausedSince time.Time // When the failures subsided although no client was served, or zero.
 }
@@ -86,18 +88,18 @@ func (h *History) observe(connected int, t Tally, now time.Time) {
 		h.Fleet[0] = Fleet{}
 		h.Began = now
 	}
-	h.Connected = max(connected-t.Unsettled, 0)
+	h.Connected = max(connected-t.Unsettled, 0) // Leave out connections whose login has not succeeded yet.
 	h.Fleet[0].Peak = max(h.Fleet[0].Peak, h.Connected)
 	h.Fleet[0].Logins += t.Served
 	if nearlyAll := h.Peak() * 9 / 10; h.Connected > nearlyAll {
 		h.WholeAt = now
 	}
 	h.ServedAt = later(h.ServedAt, t.ServedAt)
-	h.Lead = min(max(h.Lead+t.Failed-t.Served, minLead), maxLead)
+	h.Lead = min(max(h.Lead+t.Failed-t.Served, minNetFailures), maxNetFailures)
 }
 
-// judge sets the level from the failing clients. A lower level applies at once if some client was served or blocked since the previous
-// call. If the attempts have merely paused, [History.keepsLevelDuringPause] decides.
+// judge sets the level from the failing clients. A lower level applies at once if, since the previous call, a client has logged in or
+// an operator has blocked a failing client. Otherwise the attempts may merely have paused; see [History.keepsLevelDuringPause].
 func (h *History) judge(all failures, t Tally, now time.Time) {
 	if h.recoveredByLiveMoves() {
 		h.Level = Fine
@@ -110,8 +112,8 @@ func (h *History) judge(all failures, t Tally, now time.Time) {
 		failing = h.likelyDevices(all, now)
 		level = h.levelOf(failing)
 	}
-	hasProgress := t.Served+t.Blocked > 0
-	if level < h.Level && !hasProgress {
+	mayBePause := t.Served == 0 && t.Blocked == 0
+	if level < h.Level && mayBePause {
 		h.pausedSince = cmp.Or(h.pausedSince, now)
 		if h.keepsLevelDuringPause(now.Sub(h.pausedSince)) {
 			return
@@ -147,8 +149,7 @@ func (h *History) recoveredByLiveMoves() bool {
 	return !h.isMissingFleet() && h.Connected >= maxLockedOut
 }
 
-// levelOf returns the level that these failing clients justify. Without a lockout, a subject is refusing if most attempts fail, and either
-// its fleet is missing while a device keeps failing, or many clients fail.
+// levelOf returns the level that these failing clients justify.
 func (h *History) levelOf(failing failures) Level {
 	if h.locksOutFleet(failing) || h.locksOutBriefClients(failing) {
 		return LockedOut
@@ -156,11 +157,11 @@ func (h *History) levelOf(failing failures) Level {
 	if !h.mostFail() {
 		return Fine
 	}
-	keepsFailing := len(failing) > 0 && h.Lead >= minFailures
+	keepsFailing := len(failing) > 0 && h.Lead >= netFailuresToReport
 	if h.isMissingFleet() && keepsFailing {
 		return Refusing
 	}
-	many := min(max(h.Connected/100, minFleet), maxMany)
+	many := min(max(h.Connected/100, minSignificant), alwaysSignificant)
 	if failing.clients() >= many {
 		return Refusing
 	}
@@ -173,13 +174,14 @@ func (h *History) locksOutFleet(failing failures) bool {
 	if !h.isMissingFleet() {
 		return false
 	}
-	// Clients that already failed while the fleet was served are not part of it.
-	sinceLastSuccess := failing.since(later(h.WholeAt, h.ServedAt))
-	allFail := sinceLastSuccess.devices() >= h.enoughForLockout()
-	fleetMembers := failing.since(h.WholeAt.Add(-deadConnectionTime))
-	halfOfFleet := min(h.Peak()/2, maxMany)
-	halfOfFleetFails := h.lost() >= minFleet && fleetMembers.devices() >= halfOfFleet
-	return allFail || halfOfFleetFails
+	// Clients that already failed while the fleet was connected are not part of it.
+	fleetLastConnected := h.WholeAt
+	sinceLastSuccess := failing.since(later(fleetLastConnected, h.ServedAt))
+	severalFailInARow := sinceLastSuccess.distinctDevices() >= h.enoughForLockout()
+	fleetMembers := failing.since(fleetLastConnected.Add(-deadConnectionTime))
+	halfOfFleet := min(h.Peak()/2, alwaysSignificant)
+	halfOfFleetFails := h.lost() >= minSignificant && fleetMembers.distinctDevices() >= halfOfFleet
+	return severalFailInARow || halfOfFleetFails
 }
 
 // locksOutBriefClients detects the lockout of devices that connect only briefly, such as sensors that send one reading. Few of them are
@@ -189,9 +191,9 @@ func (h *History) locksOutBriefClients(failing failures) bool {
 	if h.isEndpoint() { // Such clients get in at another endpoint.
 		return false
 	}
-	briefLogins := h.logins() - h.Peak()
-	lockedOut := min(briefLogins, failing.since(h.ServedAt).devices())
-	return lockedOut >= max(h.Connected, minFleet)
+	briefLogins := h.logins() - h.Peak() // Clients that stay connected account for at most Peak logins.
+	lockedOut := min(briefLogins, failing.since(h.ServedAt).distinctDevices())
+	return lockedOut >= max(h.Connected, minSignificant)
 }
 
 // enoughForLockout returns how many devices must fail, without a success in between, to show that nobody gets in.

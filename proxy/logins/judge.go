@@ -19,7 +19,7 @@ type Subject struct {
 func (s Subject) isListener() bool { return s.Listener != "" }
 func (s Subject) isEndpoint() bool { return s.Endpoint != "" }
 
-// Judge finds the subjects at which logins fail, and keeps a [History] for each subject. The zero value is ready to use.
+// Judge rates the logins at each subject as [Fine], [Refusing] or, at worst, [LockedOut]. The zero value is ready to use.
 //
 // A client passes a listener (the outermost subject), an upstream and an endpoint, so one fault can show at all three. An outer subject
 // "covers" an inner one if it fails at least as badly, and then only the outer subject is reported.
@@ -30,12 +30,12 @@ type Judge struct {
 // Update takes the reports of the listeners, by name, and the number of connections of each subject that is in service. It forgets other
 // subjects. It returns the subjects whose logins fail, except those whose failures are explained by an outer subject.
 func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now time.Time) (affected []History) {
-	tallies, through := talliesOf(reports)
+	tallies, failedListeners := talliesOf(reports)
 	failing := failuresOf(reports)
 	j.track(connected, now)
 	for s, h := range j.histories {
 		h.observe(connected[s], tallies[s], now)
-		h.Through = cmp.Or(through[s], h.Through)
+		h.Through = cmp.Or(failedListeners[s], h.Through)
 		h.judge(failing[s], tallies[s], now)
 	}
 	affected = j.toReport(now)
@@ -70,8 +70,8 @@ func (j *Judge) toReport(now time.Time) (all []History) {
 	return all
 }
 
-// resetCovered marks subjects as Fine once they have been covered for coverDelay. They did not cause their failures, so they must not be
-// reported when the outer subject recovers.
+// resetCovered marks covered subjects as Fine once the outer subject has been failing for coverDelay. They did not cause their failures, so
+// they must not be reported when the outer subject recovers.
 func (j *Judge) resetCovered(now time.Time) {
 	var covered []*History // They are changed afterwards, because an upstream that is covered may itself cover its endpoints.
 	for _, h := range j.histories {
@@ -81,7 +81,7 @@ func (j *Judge) resetCovered(now time.Time) {
 	}
 	for _, h := range covered {
 		h.Level = Fine
-		h.Lead = min(h.Lead, 0)
+		h.Lead = min(h.Lead, 0) // Forget any surplus of failed over successful attempts.
 	}
 }
 
@@ -103,7 +103,7 @@ func (j *Judge) isCovered(h *History, since time.Time) bool {
 }
 
 // othersSucceed reports whether the other endpoints of the upstream accept most attempts, and have accepted one more recently than this
-// endpoint. Endpoints that are locked out themselves do not count.
+// endpoint. It ignores endpoints at the level LockedOut.
 func (j *Judge) othersSucceed(endpoint *History) bool {
 	failedMinusServed := 0
 	servedSince := false
@@ -137,21 +137,21 @@ func (j *Judge) Restore(all []History) {
 	}
 }
 
-// talliesOf adds up the attempts at each subject. It also returns a listener through which attempts at the subject have failed.
-func talliesOf(reports map[string]Report) (tallies map[Subject]Tally, through map[Subject]string) {
+// talliesOf adds up the attempts at each subject. failedListeners names, for each subject, one listener whose clients have failed there.
+func talliesOf(reports map[string]Report) (tallies map[Subject]Tally, failedListeners map[Subject]string) {
 	tallies = make(map[Subject]Tally)
-	through = make(map[Subject]string)
+	failedListeners = make(map[Subject]string)
 	for listener, r := range reports {
 		for place, t := range r.Tallies {
 			for _, s := range subjectsOf(listener, place) {
 				tallies[s] = tallies[s].plus(t)
 				if t.Failed > 0 {
-					through[s] = listener
+					failedListeners[s] = listener
 				}
 			}
 		}
 	}
-	return tallies, through
+	return tallies, failedListeners
 }
 
 // failuresOf returns the failing clients of each subject. If a client has failed at one endpoint and then succeeded at another, only the
@@ -162,7 +162,7 @@ func failuresOf(reports map[string]Report) map[Subject]failures {
 		for i := range r.Failing {
 			f := &r.Failing[i]
 			for _, s := range subjectsOf(listener, f.Place) {
-				if s.isEndpoint() || !f.Elsewhere {
+				if servedByOtherEndpoint := f.Elsewhere; s.isEndpoint() || !servedByOtherEndpoint {
 					failing[s] = append(failing[s], f)
 				}
 			}

@@ -23,9 +23,9 @@ type Log struct {
 	mu          sync.Mutex
 	tallies     map[Place]Tally
 	unsettled   map[uint64]login   // Connections younger than settleTime, by connection id.
-	failing     map[uint64]Failing // By [Client.identity].
-	servedBits  map[uint64]uint64  // By address. Each served client sets one of the 64 bits, which estimates their number.
-	servedNames map[uint64]bool    // By [Client].Name.
+	failing     map[uint64]Failing // By the hash of the client's name (client id or certificate name), or else of its address.
+	servedBits  map[uint64]uint64  // By address hash. Each served client sets one of the 64 bits, which estimates their number.
+	servedNames map[uint64]bool    // By name hash.
 }
 
 type login struct {
@@ -47,7 +47,7 @@ type Tally struct {
 	Served, Failed int
 	Blocked        int       // Failing clients that an operator has blocked.
 	ServedAt       time.Time // When the latest of the served clients logged in.
-	Unsettled      int       // Open connections that are refused, or too young to count as served.
+	Unsettled      int       // Open connections younger than settleTime, even if their login has already failed.
 }
 
 // Failing is a client whose latest attempt has failed. If its name is unknown, the entry stands for all nameless clients at its address.
@@ -111,7 +111,7 @@ func (l *Log) End(connection uint64, c Client, failure *Failure, now time.Time) 
 	defer l.mu.Unlock()
 	entry, isUnsettled := l.unsettled[connection]
 	if !isUnsettled {
-		l.noteServed(c) // The client may have logged in before an upgrade, unseen by this Log.
+		l.noteServed(c) // Usually a repeat, but this Log has not seen the login if the previous process handled it.
 		return
 	}
 	delete(l.unsettled, connection)
@@ -180,17 +180,17 @@ func (l *Log) noteFailing(entry login) {
 	put(&l.failing, entry.Client.identity(), f)
 }
 
-// noteServed remembers the client's name. It also sets the client's bit in servedBits, both for its own address and for its load
-// balancer's. The bit depends on the name, or on the source port if there is no name.
+// noteServed remembers the client's name. It also sets the client's bit in servedBits, both for its own address and for the TCP
+// peer's, which may be a load balancer.
 func (l *Log) noteServed(c Client) {
-	device := uint64(c.Port)
-	if c.Name != 0 {
-		device = c.Name
+	bitSelector := uint64(c.Port)
+	if c.hasName() {
+		bitSelector = c.Name
 		put(&l.servedNames, c.Name, true)
 	}
 	for _, address := range [...]uint64{c.Address, c.Peer} {
 		if address != 0 {
-			put(&l.servedBits, address, l.servedBits[address]|1<<(device%64))
+			put(&l.servedBits, address, l.servedBits[address]|1<<(bitSelector%64))
 		}
 	}
 }
@@ -202,7 +202,7 @@ func (l *Log) noteRecovery(entry login) {
 		if !found {
 			continue
 		}
-		sharedAddress := f.Client.Name == 0 && l.servedFrom(identity) > 1
+		sharedAddress := !f.Client.hasName() && l.servedFrom(identity) > 1
 		failedAtOtherEndpoint := f.Place.Endpoint != "" && f.Place != entry.Place
 		switch {
 		case sharedAddress && f.Attempts > 1: // Other clients at the address may have caused the failures, so forget only half.

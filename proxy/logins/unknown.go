@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// This file separates real devices from scanners among the failing clients, so that scanners raise no alarm. A client is unknown if neither
-// its address nor its name has been served. An unknown client counts as a device only if it keeps trying, or if many appear together (a
-// crowd), because scanners do neither. The fleet is the set of devices that were recently connected; see [History].
+// This file separates real devices from scanners among the failing clients, so that scanners raise no alarm. A client is known if a login
+// has succeeded from its address or with its name (client id or certificate name). An unknown client counts as a device only if it keeps
+// trying, or if many appear together (a crowd), because scanners do neither. The fleet is the set of devices that were recently connected.
 
 const (
 	// A client keeps trying if it has made persistentAttempts attempts that span persistentFor.
@@ -22,20 +22,20 @@ const (
 	crowdWindow = 15 * time.Minute
 )
 
-// likelyDevices returns the failing clients that are probably devices: those that were served before, keep trying, or are part of a crowd.
+// likelyDevices returns the failing clients that are probably devices: those that are known, keep trying, or are part of a crowd.
 func (h *History) likelyDevices(all failures, now time.Time) (devices failures) {
 	var unknown, doubtful failures
 	for _, f := range all {
 		switch {
-		case f.looksComplete(h.lost()):
+		case f.isNormalClose(h.lost()):
 			continue
 		case f.Failure.Doubt == NoDoubt && f.isKnown():
 			devices = append(devices, f)
 		case f.Failure.Doubt == NoDoubt:
 			unknown = append(unknown, f)
 		case f.isKnown():
-			// Neighbours counts the clients served from this address. Behind a load balancer, a scanner shares that address with many
-			// devices. So limit the count to the connections that were really lost.
+			// This may be a scanner that shares a load balancer's address with many devices (Neighbours). It could then count as that
+			// many failing clients. Let it count for no more than the connections that were really lost.
 			limited := *f
 			limited.Neighbours = min(f.Neighbours, max(h.lost(), 1))
 			devices = append(devices, &limited)
@@ -62,29 +62,29 @@ func (h *History) likelyNewDevices(unknown failures, now time.Time) (devices fai
 			others = append(others, sameAddress...)
 		}
 	}
-	if h.isCrowd(others.since(windowStart).devices()) {
+	if crowdAcrossAddresses := h.isCrowd(others.since(windowStart).distinctDevices()); crowdAcrossAddresses {
 		return unknown
 	}
 	return devices
 }
 
-// isCrowd reports whether this many unknown clients count as devices. maxMany or more always do, because a few thousand clients overflow
-// the [Log], which then cannot tell who was served or keeps trying.
+// isCrowd reports whether this many unknown clients count as devices. A very large number always does, because a few thousand clients
+// overflow the [Log], which then cannot tell who is known or keeps trying.
 func (h *History) isCrowd(unknownClients int) bool {
 	if h.isMissingFleet() {
 		return unknownClients >= minCrowd
 	}
-	return unknownClients >= maxMany
+	return unknownClients >= alwaysSignificant
 }
 
-// isKnown reports whether the client's name or address has been served.
 func (f *Failing) isKnown() bool { return f.WasServed || f.Neighbours > 0 }
 
-// looksComplete reports whether f is probably no failure: in some protocols, the endpoint normally closes right after its response. Such a
-// close is a failure only if the client is known and clients used to stay connected. lost is how many connections the fleet has lost.
-func (f *Failing) looksComplete(lost int) bool {
-	usedToStay := lost >= minFleet && f.isKnown()
-	return f.Failure.Doubt == MayBeComplete && !usedToStay
+// isNormalClose reports whether the endpoint has closed right after its response, as is normal in some protocols. But it returns false
+// for a known client if many connections were lost, which suggests that they normally stay open.
+func (f *Failing) isNormalClose(lost int) bool {
+	usedToStay := lost >= minSignificant && f.isKnown()
+	closedAfterResponse := f.Failure.Doubt == MayBeComplete
+	return closedAfterResponse && !usedToStay
 }
 
 // keepTrying reports whether these clients together have tried several times over a while, and have not given up. all must not be empty.

@@ -27,7 +27,7 @@ func TestWhichFailingClientsAreTakenForDevices(t *testing.T) {
 		"less than a crowd":               {clients: minCrowd - 1, attempts: 1},
 		"a former crowd":                  {clients: minCrowd, attempts: 1, silent: crowdWindow},
 		"a crowd beside the fleet":        {clients: minCrowd, attempts: 1, connected: 100},
-		"thousands beside the fleet":      {clients: maxMany, attempts: 1, connected: 100, want: maxMany},
+		"thousands beside the fleet":      {clients: alwaysSignificant, attempts: 1, connected: 100, want: alwaysSignificant},
 		"a short exchange of a lost one":  {clients: 1, attempts: 1, doubt: MayBeComplete, wasServed: true, want: 1},
 		"a short exchange without a loss": {clients: 1, attempts: 1, doubt: MayBeComplete, wasServed: true, connected: 100},
 	} {
