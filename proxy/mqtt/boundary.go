@@ -1,8 +1,8 @@
 package mqtt
 
-// boundary tracks where packets end in one direction of an MQTT stream, for a [Follower]. The zero value is at the start of a packet.
+// boundaryParser tracks where packets end in one direction of an MQTT stream, for a [Follower]. The zero value is at the start of a packet.
 // It parses only the fixed headers (MQTT 5.0 section 2.1), and the reason codes of PUBREC and DISCONNECT.
-type boundary struct {
+type boundaryParser struct {
 	left  uint32 // Remaining bytes of the body. Within a fixed header, the part of the length decoded so far.
 	state state
 	first byte // The first byte of the current packet: its type and flags.
@@ -18,15 +18,15 @@ const (
 	inLength2
 	inLength3
 	inLength4
-	beforeCode3 // In a PUBREC, with 3 bytes left to parse: the packet identifier and the reason code.
-	beforeCode2
-	beforeCode1
+	inPubrecID1 // The first byte of the packet identifier of a PUBREC that has a reason code.
+	inPubrecID2
+	beforePubrecCode
 	lost                 // Packet boundaries are unknown from now on.
 	beforeDisconnectCode // The reason code of a DISCONNECT. It is saved as inBody, because older versions of mqedge lack this state.
 )
 
 // skip advances by n bytes without parsing them. If n exceeds skippable, the state becomes lost.
-func (b *boundary) skip(n int) {
+func (b *boundaryParser) skip(n int) {
 	if n < 0 || n > b.skippable() {
 		b.state = lost
 		return
@@ -35,7 +35,7 @@ func (b *boundary) skip(n int) {
 }
 
 // skippable returns how many of the next bytes need no parsing. It never goes beyond the current packet.
-func (b *boundary) skippable() int {
+func (b *boundaryParser) skippable() int {
 	if b.state != inBody {
 		return 0
 	}
@@ -43,13 +43,16 @@ func (b *boundary) skippable() int {
 }
 
 // atBoundary reports whether another packet may be inserted here.
-func (b *boundary) atBoundary() bool { return b.state == inBody && b.left == 0 }
+func (b *boundaryParser) atBoundary() bool { return b.state == inBody && b.left == 0 }
 
-func (b *boundary) isLost() bool { return b.state == lost }
+// awaitsReasonCode reports whether the parser is in a PUBREC or DISCONNECT, before its reason code. It assumes that isLost is false.
+func (b *boundaryParser) awaitsReasonCode() bool { return b.state >= inPubrecID1 }
+
+func (b *boundaryParser) isLost() bool { return b.state == lost }
 
 // readHeader reads the header of a packet, or as much of it as p has, and returns the rest of p. b.state is inBody once
 // the header is complete.
-func (b *boundary) readHeader(p []byte) []byte {
+func (b *boundaryParser) readHeader(p []byte) []byte {
 	if b.state == inBody && len(p) >= 2 && p[1] < 0x80 { // Fast path: a complete header with a one-byte length.
 		b.first, b.left = p[0], uint32(p[1])
 		return p[2:]

@@ -145,8 +145,7 @@ func (r *reader) connect() (Connect, error) {
 	if err != nil {
 		return c, err
 	}
-	// Mosquitto's bridges set the highest bit of the level, and EMQX ignores the four highest bits.
-	c.Level = level & 0x0f
+	c.Level = level & levelBits
 	switch {
 	case string(name) != "MQTT" && string(name) != "MQIsdp":
 		return c, fmt.Errorf("%w: protocol name is not MQTT", ErrNotConnect)

@@ -32,7 +32,7 @@ func (d Disconnect) Name() string {
 	return CodeName(Level5, d.Code)
 }
 
-// Disconnect returns the DISCONNECT with which a side has ended its stream. If both sides have sent one, it returns the server's, because
+// Disconnect returns the DISCONNECT with which a side has ended its stream. If both sides have sent one, it returns the broker's, because
 // some clients respond to a DISCONNECT with their own.
 func (f *Follower) Disconnect() Disconnect {
 	switch {

@@ -20,6 +20,9 @@ const MaxLength = 1<<28 - 1
 // bridgeBit is set in the protocol level by a broker that connects to another one.
 const bridgeBit = 0x80
 
+// levelBits are the bits of the protocol level that EMQX reads. It ignores the others, including the bridgeBit that Mosquitto sets.
+const levelBits = 0x0f
+
 // ConnectFields is a CONNECT packet that is split so that it can be changed and encoded again. The slices point into the packet.
 type ConnectFields struct {
 	Level          byte // Append ignores changes to it; use ToLevel5.
@@ -84,7 +87,7 @@ func (f *ConnectFields) split(body []byte) error {
 		return err
 	}
 	f.protocol = body[:2+len(name)+1]
-	f.Level, f.Flags, f.KeepAlive = header[0]&0x0f, header[1], binary.BigEndian.Uint16(header[2:])
+	f.Level, f.Flags, f.KeepAlive = header[0]&levelBits, header[1], binary.BigEndian.Uint16(header[2:])
 	if f.Level == Level5 {
 		if f.Properties, err = r.validProperties(); err != nil {
 			return err
@@ -119,7 +122,7 @@ func (f *ConnectFields) ToLevel5() bool {
 	return true
 }
 
-// Append appends the encoded packet. It needs no temporary heap allocation for a short packet, because garbage between the small objects
+// Append appends the encoded packet. It avoids a temporary heap allocation for a short packet, because garbage between the small objects
 // of long-lived connections keeps their memory pages from being released.
 func (f *ConnectFields) Append(dst []byte) []byte {
 	body := append(make([]byte, 0, 512), f.protocol...)

@@ -8,9 +8,16 @@ const (
 	pubcomp = 7
 )
 
+// Flags in the first byte of a PUBLISH (MQTT 5.0 section 3.3.1).
+const (
+	dupFlag  = 0x08
+	qosBits  = 0x06
+	qos2Bits = 0x04
+)
+
 // Follower tracks both directions of an MQTT connection, to find a moment at which it can be closed without truncating anything: between
 // two packets from the server, without an unfinished QoS 2 exchange. It also counts messages, which are PUBLISH packets. The relay passes
-// it the relayed bytes. The zero value can start before or after CONNECT and CONNACK.
+// it the relayed bytes. These may include CONNECT and CONNACK, but need not. The zero value is ready for use.
 //
 // It counts exchanges without their packet identifiers, so it is correct only if both ends follow the specification:
 //
@@ -25,19 +32,19 @@ const (
 //
 // Bytes that are still in sockets and buffers may begin an exchange that the Follower does not know yet.
 type Follower struct {
-	client, server         boundary  // packets from the client and from the server
-	fromClient, fromServer exchanges // by the sender of the message
+	client, server                   boundaryParser
+	clientExchanges, serverExchanges exchanges // by the sender of the message
 }
 
 // FromClient parses the next bytes from the client, and returns the number of new PUBLISH packets. A packet counts as soon as its fixed
 // header is complete. ok is false if the stream cannot be followed any more.
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) {
-	return f.client.follow(p, &f.fromClient, &f.fromServer)
+	return f.client.follow(p, &f.clientExchanges, &f.serverExchanges)
 }
 
 // FromServer is like FromClient, for bytes from the server.
 func (f *Follower) FromServer(p []byte) (messages int, ok bool) {
-	return f.server.follow(p, &f.fromServer, &f.fromClient)
+	return f.server.follow(p, &f.serverExchanges, &f.clientExchanges)
 }
 
 // ClientSkippable returns how many of the next bytes from the client need not be passed to FromClient.
@@ -67,14 +74,14 @@ func (f *Follower) ServerLeft() bool { return f.server.first&0xf0 == DisconnectT
 // QoS2Open reports whether a QoS 2 exchange in either direction is unfinished. It is true if a stream cannot be
 // followed any more.
 func (f *Follower) QoS2Open() bool {
-	return f.fromClient.open > 0 || f.fromServer.open > 0 || f.client.isLost() || f.server.isLost()
+	return f.clientExchanges.open > 0 || f.serverExchanges.open > 0 || f.client.isLost() || f.server.isLost()
 }
 
 // follow parses the next bytes from one side, and counts its PUBLISH packets. own has the exchanges of the messages that this side
 // publishes. other has the exchanges of the messages that it acknowledges.
-func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok bool) {
+func (b *boundaryParser) follow(p []byte, own, other *exchanges) (messages int, ok bool) {
 	for b.state != lost {
-		if b.state >= beforeCode3 { // The parser is in a PUBREC or DISCONNECT, before its reason code.
+		if b.awaitsReasonCode() {
 			if p = b.readReasonCode(p, other); len(p) == 0 {
 				break
 			}
@@ -94,12 +101,12 @@ func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok boo
 		switch b.first >> 4 {
 		case publish:
 			messages++
-			if b.first>>1&3 == 2 { // QoS 2; 0x08 is DUP.
-				own.onPublish(b.first&0x08 != 0)
+			if b.first&qosBits == qos2Bits {
+				own.onPublish(b.first&dupFlag != 0)
 			}
 		case pubrec:
 			if b.left >= 3 { // A reason code follows the identifier. There is none before 5.0, and 5.0 may omit it for success.
-				b.state = beforeCode3
+				b.state = inPubrecID1
 			} else {
 				other.onPubrec(0)
 			}
@@ -118,7 +125,7 @@ func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok boo
 }
 
 // readReasonCode reads up to the reason code, and returns the rest of p.
-func (b *boundary) readReasonCode(p []byte, other *exchanges) []byte {
+func (b *boundaryParser) readReasonCode(p []byte, other *exchanges) []byte {
 	if b.state != beforeDisconnectCode {
 		return b.readPubrecCode(p, other)
 	}
@@ -132,15 +139,15 @@ func (b *boundary) readReasonCode(p []byte, other *exchanges) []byte {
 
 // readPubrecCode reads the packet identifier and the reason code of a PUBREC (MQTT 5.0 section 3.5.2), or as much of them
 // as p has, and returns the rest of p.
-func (b *boundary) readPubrecCode(p []byte, other *exchanges) []byte {
+func (b *boundaryParser) readPubrecCode(p []byte, other *exchanges) []byte {
 	for i, c := range p {
 		b.left--
-		if b.state == beforeCode1 {
+		if b.state == beforePubrecCode {
 			b.state = inBody
 			other.onPubrec(c)
 			return p[i+1:]
 		}
-		b.state++
+		b.state++ // From inPubrecID1 to inPubrecID2 to beforePubrecCode.
 	}
 	return nil
 }

@@ -209,7 +209,7 @@ func TestAmongPeersThatKeepTheRulesTheCountIsExact(t *testing.T) {
 			if open := len(p.at[0])+len(p.at[1]) > 0; p.f.QoS2Open() != open || !p.f.AtServerBoundary() {
 				t.Fatalf("seed %d: open %v, but %+v", seed, open, p.f)
 			}
-			for owner, e := range []exchanges{p.f.fromClient, p.f.fromServer} {
+			for owner, e := range []exchanges{p.f.clientExchanges, p.f.serverExchanges} {
 				if int(e.open) != len(p.at[owner]) {
 					t.Fatalf("seed %d: %d open, counted %d", seed, len(p.at[owner]), e.open)
 				}

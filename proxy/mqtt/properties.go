@@ -9,7 +9,7 @@ import (
 // Property identifies a property of MQTT 5.0 (section 2.2.2.2).
 type Property byte
 
-// The properties that an edge reads or changes.
+// The properties that mqedge reads or changes.
 const (
 	SessionExpiry           Property = 0x11
 	AssignedClientID        Property = 0x12
@@ -27,19 +27,37 @@ const (
 	SharedAvailable         Property = 0x2a
 )
 
+// Other properties, which Layout needs to know.
+const (
+	payloadFormat       Property = 0x01
+	messageExpiry       Property = 0x02
+	contentType         Property = 0x03
+	responseTopic       Property = 0x08
+	correlationData     Property = 0x09
+	authenticationData  Property = 0x16
+	requestProblemInfo  Property = 0x17
+	requestResponseInfo Property = 0x19
+	responseInfo        Property = 0x1a
+	serverReference     Property = 0x1c
+	reasonString        Property = 0x1f
+	userProperty        Property = 0x26
+)
+
 // Layout describes the value of the property: either an integer of size bytes, or a number of length-prefixed strings. Both results are 0
 // for an unknown property, and for the Subscription Identifier, which a client's CONNECT and PUBLISH never contain.
 func (id Property) Layout() (size, strings int) {
 	switch id {
-	case 0x01, 0x17, 0x19, MaximumQoS, RetainAvailable, WildcardsAvailable, SubscriptionIDAvailable, SharedAvailable:
+	case payloadFormat, requestProblemInfo, requestResponseInfo,
+		MaximumQoS, RetainAvailable, WildcardsAvailable, SubscriptionIDAvailable, SharedAvailable:
 		return 1, 0
 	case ServerKeepAlive, ReceiveMaximum, TopicAliasMaximum, TopicAlias:
 		return 2, 0
-	case 0x02, SessionExpiry, WillDelay, MaximumPacketSize:
+	case messageExpiry, SessionExpiry, WillDelay, MaximumPacketSize:
 		return 4, 0
-	case 0x03, 0x08, 0x09, AssignedClientID, AuthenticationMethod, 0x16, 0x1a, 0x1c, 0x1f:
+	case contentType, responseTopic, correlationData, AssignedClientID, AuthenticationMethod, authenticationData,
+		responseInfo, serverReference, reasonString:
 		return 0, 1
-	case 0x26: // user property
+	case userProperty:
 		return 0, 2
 	}
 	return 0, 0
@@ -55,11 +73,11 @@ func (p Properties) Has(id Property) bool {
 	return start < end
 }
 
-// Int returns the value of an integer property. If the property is missing, it returns the default value absent.
-func (p Properties) Int(id Property, absent uint32) uint32 {
+// Int returns the value of an integer property, or fallback if the property is missing.
+func (p Properties) Int(id Property, fallback uint32) uint32 {
 	start, end := p.find(id)
 	if start == end {
-		return absent
+		return fallback
 	}
 	var value uint32
 	for _, b := range p[start+1 : end] {

@@ -25,8 +25,8 @@ type SavedExchanges struct {
 func (f *Follower) Save() SavedFollower {
 	return SavedFollower{
 		Client: f.client.save(), Server: f.server.save(),
-		FromClient: SavedExchanges{f.fromClient.open, f.fromClient.unreleased, f.fromClient.sawNonDup},
-		FromServer: SavedExchanges{f.fromServer.open, f.fromServer.unreleased, f.fromServer.sawNonDup},
+		FromClient: SavedExchanges{f.clientExchanges.open, f.clientExchanges.unreleased, f.clientExchanges.sawNonDup},
+		FromServer: SavedExchanges{f.serverExchanges.open, f.serverExchanges.unreleased, f.serverExchanges.sawNonDup},
 	}
 }
 
@@ -34,18 +34,19 @@ func (f *Follower) Save() SavedFollower {
 func RestoreFollower(s SavedFollower) *Follower {
 	return &Follower{
 		client: s.Client.restore(), server: s.Server.restore(),
-		fromClient: exchanges{s.FromClient.Open, s.FromClient.Unreleased, s.FromClient.Fresh},
-		fromServer: exchanges{s.FromServer.Open, s.FromServer.Unreleased, s.FromServer.Fresh},
+		clientExchanges: exchanges{s.FromClient.Open, s.FromClient.Unreleased, s.FromClient.Fresh},
+		serverExchanges: exchanges{s.FromServer.Open, s.FromServer.Unreleased, s.FromServer.Fresh},
 	}
 }
 
-func (b *boundary) save() SavedStream {
+func (b *boundaryParser) save() SavedStream {
 	if b.state == beforeDisconnectCode { // Older releases do not know this state.
 		return SavedStream{uint8(inBody), b.first, b.left}
 	}
 	return SavedStream{uint8(b.state), b.first, b.left}
 }
 
-func (s SavedStream) restore() boundary {
-	return boundary{state: min(state(s.State), lost), first: s.First, left: s.Left} // An unknown state becomes lost.
+func (s SavedStream) restore() boundaryParser {
+	known := min(state(s.State), lost) // An unknown state is replaced with the state "lost".
+	return boundaryParser{state: known, first: s.First, left: s.Left}
 }
