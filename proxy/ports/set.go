@@ -174,7 +174,8 @@ func (u *Use) Release() {
 	u.pair = nil
 }
 
-// Failed replaces Release if the kernel had no free port, or lacks the address. Take then skips this source for this endpoint for a second.
+// Failed is called instead of Release if the kernel had no free port, or lacks the address. Take then skips this source for this endpoint
+// for a second.
 func (u *Use) Failed(err error, now time.Time) {
 	if u.pair == nil {
 		return
