@@ -21,11 +21,11 @@ const (
 	webSocketPath   = "/mqtt"     // EMQX's default
 )
 
-// ErrUnreachable is part of the error of [Login.Open] if the endpoint does not accept TCP connections, or closes them without a response,
+// ErrUnreachable is wrapped by [Login.Open] if the endpoint does not accept TCP connections, or closes them without a response,
 // as EMQX does while it starts.
 var ErrUnreachable = errors.New("cannot connect")
 
-// ErrRefused is part of the error of [Login.Open] if the endpoint responds with a CONNACK that refuses the client.
+// ErrRefused is wrapped by [Login.Open] if the endpoint responds with a CONNACK that refuses the client.
 var ErrRefused = errors.New("the login is refused")
 
 // Login has the settings with which a [Client] connects. It uses MQTT 5, because EMQX's ignore_loop_deliver would keep an older client from
@@ -35,7 +35,7 @@ type Login struct {
 	WebSocket                    bool
 	ClientID, Username, Password string
 	Topics                       []string // The client subscribes to them.
-	Gate                         *Gate    // It stops further logins at a host after one has failed. It may be nil.
+	Gate                         *Gate    // Limits failed logins, so that the broker does not ban our address. It may be nil.
 
 	// These request a persistent session. Only SurvivesTakeover and TrySubscription set them.
 	resume        bool
@@ -63,7 +63,7 @@ func (l Login) Open(ctx context.Context, addr string) (*Client, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %s", ErrUnreachable, balancer.Describe(err))
 	}
-	client, err := l.open(c, addr)
+	client, err := l.handshakeAndLogIn(c, addr)
 	if isClosed(err) {
 		err = fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
@@ -76,7 +76,7 @@ func (l Login) Open(ctx context.Context, addr string) (*Client, error) {
 		c.Reset()
 		return nil, err
 	case err != nil:
-		c.hangUp()
+		c.closeWithFIN()
 		return nil, err
 	case !c.detachContext(): // The context has just ended, and has expired the connection's deadline.
 		c.Reset()
@@ -85,8 +85,8 @@ func (l Login) Open(ctx context.Context, addr string) (*Client, error) {
 	return client, nil
 }
 
-func (l Login) open(c *conn, addr string) (*Client, error) {
-	if err := c.start(); err != nil {
+func (l Login) handshakeAndLogIn(c *conn, addr string) (*Client, error) {
+	if err := c.startProxyAndTLS(); err != nil {
 		return nil, err
 	}
 	var stream io.ReadWriter = c
@@ -100,12 +100,12 @@ func (l Login) open(c *conn, addr string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := l.logIn(c, stream)
+	client, err := l.exchangeConnect(c, stream)
 	leave(err) // The gate also treats a missing response as a failed login, because the endpoint may yet refuse it.
 	return client, err
 }
 
-func (l Login) logIn(c *conn, stream io.ReadWriter) (*Client, error) {
+func (l Login) exchangeConnect(c *conn, stream io.ReadWriter) (*Client, error) {
 	client := &Client{conn: c, r: bufio.NewReader(stream), w: stream}
 	packet, err := mqtt.AppendConnect(nil, mqtt.Connect{
 		Level: mqtt.Level5, CleanStart: !l.resume, SessionExpiry: l.sessionExpiry, KeepAlive: clientKeepAlive, ClientID: l.ClientID, Username: l.Username,
@@ -164,7 +164,7 @@ func (c *Client) subscriptions(topics []string) (packets []byte) {
 // Subscribe adds subscriptions. If one is refused, Receive fails.
 func (c *Client) Subscribe(topics []string) { c.send(c.subscriptions(topics)) }
 
-// Publish sends a message. After an error, Receive fails too.
+// Publish sends a message. If the write fails, Receive returns an error.
 func (c *Client) Publish(topic, payload string) { c.send(mqtt.AppendPublish(nil, topic, payload)) }
 
 func (c *Client) send(packets []byte) {
@@ -191,7 +191,7 @@ func (c *Client) next(kind byte) (body []byte, err error) {
 		case err != nil && kind == mqtt.SubackType:
 			return nil, noResponse("SUBACK", err)
 		case err != nil:
-			return nil, bareError(err)
+			return nil, shortenNetError(err)
 		case packet[0] == mqtt.SubackType && refusesSubscription(body):
 			return nil, subscriptionRefused(body[len(body)-1])
 		case packet[0]&0xf0 == kind:
@@ -234,11 +234,13 @@ type webSocket struct {
 
 func upgrade(c *conn, addr string) (*webSocket, error) {
 	key, request := ws.NewKey(), ws.Upgrade{Target: webSocketPath, Host: addr}
-	if _, err := c.Write(request.AppendRequest(nil, key, netip.AddrPort{})); err != nil {
+	var noForwardedClient netip.AddrPort
+	if _, err := c.Write(request.AppendRequest(nil, key, noForwardedClient)); err != nil {
 		return nil, err
 	}
 	rest, err := ws.ReadAccepted(c, key)
-	s := &webSocket{conn: c, decoder: ws.NewDecoder(false)}
+	const framesFromClient = false
+	s := &webSocket{conn: c, decoder: ws.NewDecoder(framesFromClient)}
 	s.decode(rest)
 	return s, err
 }

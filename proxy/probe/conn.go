@@ -18,6 +18,9 @@ const (
 	maxAfterClose = 4 << 10                // The maximum number of bytes to discard in that time.
 )
 
+// noProxyHeader is the value of [dial.Dialer].Proxy that turns the PROXY protocol off.
+const noProxyHeader = 0
+
 // pastDeadline is a deadline that ends all pending operations.
 var pastDeadline = time.Unix(1, 0)
 
@@ -47,8 +50,8 @@ func connect(ctx context.Context, d dial.Dialer, addr string) (*conn, error) {
 	return &conn{Conn: c, dialer: d, ctx: ctx, detachContext: context.AfterFunc(ctx, func() { tcp.SetDeadline(pastDeadline) })}, nil
 }
 
-// start sends the PROXY header and performs the TLS handshake, if the dialler is configured for them.
-func (c *conn) start() error {
+// startProxyAndTLS sends the PROXY header and performs the TLS handshake, if the dialler is configured for them.
+func (c *conn) startProxyAndTLS() error {
 	err := c.dialer.Start(c.Conn, c.proxyHeader())
 	if handshake, ok := errors.AsType[*dial.HandshakeError](err); ok {
 		return noResponse("TLS handshake", handshake.Err)
@@ -70,8 +73,8 @@ func (c *conn) staysOpen(within time.Duration) error {
 	return c.ctx.Err()
 }
 
-// hangUp closes the connection without a reset: it half-closes, and waits up to closeTimeout for the endpoint to close its side.
-func (c *conn) hangUp() {
+// closeWithFIN closes the connection without a reset: it half-closes, and waits up to closeTimeout for the endpoint to close its side.
+func (c *conn) closeWithFIN() {
 	defer c.detachContext()
 	defer c.Close()
 	if !c.setTimeout(closeTimeout) {
@@ -106,7 +109,7 @@ const unknownV1 = "PROXY UNKNOWN ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff ffff:ff
 func (c *conn) proxyHeader() []byte {
 	version := c.dialer.Proxy
 	switch version {
-	case 0:
+	case noProxyHeader:
 		return nil
 	case 1:
 		return []byte(unknownV1)

@@ -42,6 +42,7 @@ func readConnack(r *bufio.Reader, connectLevel byte) (connack, error) {
 	return connack{code: parsed.ReasonCode, level: level, connectLevel: connectLevel, sessionPresent: parsed.SessionPresent}, nil
 }
 
+func (c connack) arrived() bool  { return c.level != 0 }
 func (c connack) accepted() bool { return c.code == 0 }
 
 // malformed reports whether the endpoint could not parse the CONNECT, as after a PROXY header that it did not expect.
@@ -49,7 +50,8 @@ func (c connack) malformed() bool {
 	if c.level == mqtt.Level5 {
 		return c.code >= 0x80 && c.code <= 0x83 // unspecified error, malformed packet, protocol error, implementation specific error
 	}
-	return c.code == 1 && c.connectLevel == mqtt.Level311 // In 3.1.1, EMQX reports all these errors as "unacceptable protocol version".
+	// In 3.1.1, EMQX reports all these errors as "unacceptable protocol version". So rejectsLevel is true as well.
+	return c.code == 1 && c.connectLevel == mqtt.Level311
 }
 
 // rejectsLevel reports whether the endpoint does not support the CONNECT's version. The code for that is 0x84 in MQTT 5.0, and 1 in 3.1.1.

@@ -55,7 +55,7 @@ func (e *EMQX) probe(ctx context.Context, addr string) error {
 		}
 	}
 	err := api.get(ctx, addr, statusPath, checkStatus)
-	e.remember(addr, err == nil)
+	e.setStatusOnly(addr, err == nil)
 	return err
 }
 
@@ -76,7 +76,7 @@ func (e *EMQX) hasOnlyStatus(addr string) bool {
 	return e.statusOnly[addr]
 }
 
-func (e *EMQX) remember(addr string, statusOnly bool) {
+func (e *EMQX) setStatusOnly(addr string, statusOnly bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if !statusOnly {

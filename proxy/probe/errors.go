@@ -15,11 +15,11 @@ var errClosed = errors.New("the endpoint closed the connection")
 
 // noResponse returns the error for a response that did not arrive.
 func noResponse(what string, err error) error {
-	return fmt.Errorf("no %s: %w", what, bareError(err))
+	return fmt.Errorf("no %s: %w", what, shortenNetError(err))
 }
 
-// bareError shortens a network error for operators. It removes the addresses, which they know already, and replaces EOF with errClosed.
-func bareError(err error) error {
+// shortenNetError removes the addresses from a network error, because operators know them already. It replaces EOF with errClosed.
+func shortenNetError(err error) error {
 	var opErr *net.OpError
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
@@ -45,9 +45,9 @@ func probeResult(ctx context.Context, err error) error {
 
 func isClosed(err error) bool { return errors.Is(err, errClosed) || dial.IsClosedByPeer(err) }
 
-// markUnanswered marks err as a [balancer.ErrUnanswered] if the endpoint has closed the connection, because it may only be limiting its
-// connection rate. Use it only if no response has arrived.
-func markUnanswered(err error) error {
+// unansweredIfClosed makes err match [balancer.ErrUnanswered] if the endpoint has closed the connection, because it may only be limiting
+// its connection rate. Use it only if no response has arrived.
+func unansweredIfClosed(err error) error {
 	if isClosed(err) {
 		return dial.Unanswered(err)
 	}

@@ -39,7 +39,7 @@ func (p GRPC) probe(ctx context.Context, addr string) error {
 	}
 	defer conn.detachContext()
 	defer conn.Close()
-	if err := conn.start(); err != nil {
+	if err := conn.startProxyAndTLS(); err != nil {
 		return err
 	}
 	c, err := p.clientOver(conn, addr)

@@ -39,7 +39,7 @@ func (m MQTT) negotiate(ctx context.Context, addr string) attempt {
 		}
 	}
 	with5 := m.try(ctx, addr, mqtt.Level5)
-	closedLikeOldBroker := !with5.parsed && isClosed(with5.err) && cachedLevel != mqtt.Level5
+	closedLikeOldBroker := !with5.understood && isClosed(with5.err) && cachedLevel != mqtt.Level5
 	switch {
 	case with5.response.rejectsLevel(), closedLikeOldBroker:
 		return m.fallBack(ctx, addr, with5)

@@ -9,7 +9,7 @@ import (
 // sweepInterval is how often expired entries are removed. Nothing else removes the entries of endpoints that are gone.
 const sweepInterval = 10 * time.Minute
 
-// Memory is what the probes of [MQTT] have learned about endpoints. The zero value is ready to use. It is safe for concurrent use.
+// Memory is what [MQTT] health checks have learned about endpoints. The zero value is ready to use. It is safe for concurrent use.
 type Memory struct {
 	levels ttlCache[byte]       // The version of MQTT that an endpoint speaks.
 	logins ttlCache[loginState] // Which kind of probe to send to an endpoint if there are no credentials.

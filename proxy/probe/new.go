@@ -13,15 +13,16 @@ type Options struct {
 
 	Path, Authorization          string  // For http and emqx.
 	ClientID, Username, Password string  // For mqtt.
-	Memory                       *Memory // What earlier mqtt probes have learned. It may be nil.
+	Memory                       *Memory // For mqtt: caches each endpoint's MQTT version and refused logins. It may be nil.
 
-	Replaces balancer.Prober // The new prober keeps what this one has learned. It may be nil.
+	Replaces balancer.Prober // For emqx: the previous prober; see [EMQX.Inherit]. It may be nil.
 }
 
 // New returns the prober for a health check.
 //
-// An http or grpc check with its own port reaches a different server than clients do. It therefore sends no PROXY header, and an http check
-// also uses no TLS. An emqx check never uses either, because it calls EMQX's dashboard, which speaks plain HTTP.
+// An http or grpc check with its own port reaches a different server than clients do. It therefore sends no PROXY header. The http check
+// also drops TLS, and the grpc check drops the route's path prefix. An emqx check uses neither a PROXY header nor TLS, because EMQX's
+// dashboard speaks plain HTTP.
 func New(o Options) balancer.Prober {
 	d := o.Dialer
 	switch o.Type {
@@ -34,7 +35,7 @@ func New(o Options) balancer.Prober {
 		return HTTP{Dialer: d, Path: o.Path, Port: o.Port, Authorization: o.Authorization}
 	case "grpc":
 		if o.Port != 0 {
-			d.Proxy, d.Calls.AddPath = 0, ""
+			d.Proxy, d.Calls.AddPath = noProxyHeader, ""
 		}
 		return AtPort{Port: o.Port, Prober: GRPC{Dialer: d}}
 	case "emqx":

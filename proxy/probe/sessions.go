@@ -9,11 +9,14 @@ import (
 // This file has one-off tests of how a broker treats sessions. They are not health checks.
 
 // KeepsNoSessions reports whether a broker lacks persistent sessions. It logs in twice with the same client id, and returns true if the
-// second CONNACK has no Session Present. It returns false after any failure. The test session expires within seconds.
+// second CONNACK has no Session Present. It returns false after any failure.
 func (m MQTT) KeepsNoSessions(ctx context.Context, addr string) bool {
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
-	connect := mqtt.Connect{Level: mqtt.Level5, KeepAlive: keepAlive, SessionExpiry: keepAlive, ClientID: m.clientID(addr), Username: m.Username}
+	const expirySeconds = 10
+	connect := mqtt.Connect{
+		Level: mqtt.Level5, KeepAlive: keepAlive, SessionExpiry: expirySeconds, ClientID: m.clientID(addr), Username: m.Username,
+	}
 	packet, err := mqtt.AppendConnect(nil, connect, m.Password)
 	if err != nil {
 		return false

@@ -25,28 +25,27 @@ func (p TCP) Probe(ctx context.Context, addr string) error {
 	defer cancel()
 	c, err := p.open(ctx, addr)
 	if err != nil {
-		return probeResult(ctx, markUnanswered(err))
+		return probeResult(ctx, unansweredIfClosed(err))
 	}
-	c.hangUp()
+	c.closeWithFIN()
 	return nil
 }
 
-// open returns a connection that has stayed open for settleTime. The caller must hang up. ctx must have a deadline.
+// open returns a connection that has stayed open for settleTime. The caller must close it. ctx must have a deadline.
 func (p TCP) open(ctx context.Context, addr string) (*conn, error) {
 	c, err := connect(ctx, p.Dialer, addr)
 	if err != nil {
 		return nil, err
 	}
 	if err := p.prepare(c); err != nil {
-		c.hangUp()
+		c.closeWithFIN()
 		return nil, err
 	}
 	return c, nil
 }
 
-// prepare sends the PROXY header and performs the TLS handshake, if the dialler has them, and then waits for settleTime.
 func (p TCP) prepare(c *conn) error {
-	if err := c.start(); err != nil {
+	if err := c.startProxyAndTLS(); err != nil {
 		return err
 	}
 	if err := c.staysOpen(settleTime); err != nil {
@@ -56,5 +55,5 @@ func (p TCP) prepare(c *conn) error {
 }
 
 func closedImmediately(err error) error {
-	return fmt.Errorf("accepts connections but closes them immediately, possibly because it has reached a limit: %w", bareError(err))
+	return fmt.Errorf("accepts connections but closes them immediately, possibly because it has reached a limit: %w", shortenNetError(err))
 }
