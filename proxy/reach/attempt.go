@@ -10,9 +10,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// probeAfter is how long an endpoint may take to answer CONNECT before its health is probed. The delay alone is no failure, because a
+// overdueAfter is how long an endpoint may take to answer CONNECT before its health is probed. The delay alone is no failure, because a
 // healthy broker may be waiting for a database or a hook server.
-const probeAfter = 3 * time.Second
+const overdueAfter = 3 * time.Second
 
 // Response is what an endpoint has sent after CONNECT.
 type Response struct {
@@ -20,7 +20,7 @@ type Response struct {
 	Complete bool   // Connack is valid. A packet that exceeds [Login].MaxResponse is passed on unparsed instead.
 	Bytes    []byte // All that was read, for the client.
 
-	Translated bool // The endpoint was sent [Login].Translated, so Bytes are MQTT 5.
+	Translated bool // The client's CONNECT was translated to MQTT 5, so Bytes are MQTT 5.
 }
 
 // attempt is one try of a [Login] at one endpoint.
@@ -32,10 +32,10 @@ type attempt struct {
 	level        byte          // The protocol level in connect.
 	connectTime  time.Duration // The time spent on connecting and sending CONNECT, excluding holdTime.
 	holdTime     time.Duration // How long a live move waited in [Takeover].Hold.
-	connectSent  bool          // The endpoint may have received CONNECT.
-	sent         int           // In bytes.
-	unread       []byte        // as in [Endpoint]
-	waitingSince time.Time     // When the wait for the next packet began.
+	connectSent  bool          // The endpoint may have received CONNECT, if there is one.
+	bytesSent    int
+	unread       []byte    // Bytes that were read beyond the WebSocket handshake.
+	waitingSince time.Time // When the wait for the next packet began.
 }
 
 // awaitConnack reads the endpoint's response to CONNECT, after any exchange of AUTH packets. A refusal after which another endpoint should
@@ -61,7 +61,7 @@ func (l *Login) awaitConnack() (Response, error) {
 	case errors.Is(err, mqtt.ErrTooLarge): // The packet is passed on unparsed, and the client and the endpoint continue.
 		l.recordResponse(r.ReasonCode)
 		return r, nil
-	case errors.Is(err, mqtt.ErrNotConnack), endedWaiting(err):
+	case errors.Is(err, mqtt.ErrNotConnack), gaveUpWaiting(err):
 		return Response{}, err
 	}
 	return Response{}, closedEarly(err)
@@ -86,8 +86,8 @@ func (l *Login) judgeConnack(r Response) (Response, error) {
 		if !boundToEndpoint {
 			return Response{}, declined
 		}
-		if isCauseAmbiguous(declined) {
-			a.lease.Suspect()
+		if mayBeClientOrEndpointFault(declined) {
+			a.lease.Suspect() // Ask the pool to probe the endpoint.
 		}
 		return r, nil
 	}
@@ -107,8 +107,8 @@ func (l *Login) recordResponse(reasonCode byte) {
 	}
 }
 
-// endedWaiting reports whether mqedge has stopped waiting for CONNACK although the endpoint's connection was still open.
-func endedWaiting(err error) bool {
+// gaveUpWaiting reports whether mqedge has stopped waiting for CONNACK although the endpoint's connection was still open.
+func gaveUpWaiting(err error) bool {
 	return err == errConnackTimeout || err == errEjected || isClientGone(err)
 }
 
@@ -136,11 +136,11 @@ func (a *attempt) Read(b []byte) (int, error) {
 			return n, err
 		}
 		a.lease.Suspect()
-		a.lease.LoginOverdue(a.login.Search.Key, a.login.refusedClient(), time.Since(a.waitingSince))
+		a.lease.LoginOverdue(a.login.Search.Key, a.login.clientKeyForPool(), time.Since(a.waitingSince))
 		switch {
 		case a.login.Client.Left():
 			return 0, ErrClientLeft
-		case !a.login.keepsWaiting():
+		case !a.login.decideToKeepWaiting():
 			return 0, errConnackTimeout
 		case a.lease.Ejected():
 			return 0, errEjected
@@ -153,7 +153,7 @@ func (a *attempt) Write(b []byte) (int, error) {
 		return 0, nil
 	}
 	n, err := a.conn.Write(b)
-	a.sent += n
+	a.bytesSent += n
 	return n, err
 }
 
@@ -180,7 +180,7 @@ func (a *attempt) abandon(err error) {
 // commit ends a successful attempt. The returned Endpoint owns the connection and the lease.
 func (a *attempt) commit() Endpoint {
 	conn, source := a.conn.Commit()
-	e := Endpoint{Conn: conn, Lease: a.lease, Source: source, ConnectTime: a.connectTime, Sent: a.sent, Unread: a.unread}
+	e := Endpoint{Conn: conn, Lease: a.lease, Source: source, ConnectTime: a.connectTime, Sent: a.bytesSent, Unread: a.unread}
 	*a = attempt{}
 	return e
 }

@@ -13,6 +13,9 @@ import (
 // This file decides whether a failed login counts against the endpoint's health. A bad client must not get a working endpoint ejected.
 // The verdict is reported by ending the lease, which is the pool's reservation of one connection.
 
+// noBlame ends a lease without affecting the endpoint's health.
+const noBlame = balancer.Broken
+
 // suspect is an endpoint that received CONNECT, or a WebSocket request, and did not serve the client. The endpoint or the client may be
 // at fault, so the [Login] keeps the lease until it knows whether another endpoint accepts the client.
 type suspect struct {
@@ -25,10 +28,10 @@ type suspect struct {
 	clusterStalled bool
 }
 
-// checkForStall is called before the next endpoint gets the client. If the suspect was slow or timed out, and the next endpoint has served
-// nobody in the second half of that wait either, the whole cluster has stalled.
-func (s *suspect) checkForStall(next *balancer.Lease) {
-	wasSlow := s.waited > probeAfter || s.err == errConnackTimeout
+// detectClusterStall is called before the next endpoint gets the client. The cluster has stalled if the suspect was slow, and the next
+// endpoint has answered nobody meanwhile. Only the second half of the wait counts, because earlier answers may precede the stall.
+func (s *suspect) detectClusterStall(next *balancer.Lease) {
+	wasSlow := s.waited > overdueAfter || s.err == errConnackTimeout
 	if wasSlow {
 		s.clusterStalled = !next.AnsweredWithin(s.waited / 2)
 	}
@@ -50,41 +53,41 @@ func (l *Login) blameOrDefer(err error, lasted time.Duration) {
 	a := &l.current
 	isMQTT := len(l.Connect) > 0
 	if isMQTT && !l.authenticating && dial.IsClosedByPeer(err) {
-		err = dial.Unanswered(err)
+		err = dial.Unanswered(err) // Tell the pool that the endpoint closed without any response, as EMQX does above max_conn_rate.
 	}
-	if !isMQTT || !isCauseAmbiguous(err) {
+	if !isMQTT || !mayBeClientOrEndpointFault(err) {
 		a.lease.DoneError(outcomeOf(err), err)
 		return
 	}
-	l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.refusedClient(), err: err, waited: lasted - a.connectTime - a.holdTime})
+	waited := lasted - a.connectTime - a.holdTime
+	l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.clientKeyForPool(), err: err, waited: waited})
 	a.lease = balancer.Lease{}
 }
 
-// refusedClient identifies the client to the pool, which counts repeated failures of one client only once. The key is the client id if
+// clientKeyForPool identifies the client to the pool, which counts repeated failures of one client only once. The key is the client id if
 // CONNECT was sent, and otherwise the IP address. A browser invents a new id for each attempt, so its ids would look like many clients.
-func (l *Login) refusedClient() balancer.Key {
+func (l *Login) clientKeyForPool() balancer.Key {
 	if l.ClientKey != 0 && l.current.connectSent {
 		return l.ClientKey
 	}
 	return balancer.KeyOfAddr(l.From.Addr())
 }
 
-// isCauseAmbiguous reports whether either the endpoint or the client may have caused a failure. That is so if the endpoint accepted the
-// connection and then did not serve the client, unless the cause is known to be this host or the client.
-func isCauseAmbiguous(err error) bool {
+// mayBeClientOrEndpointFault reports whether the endpoint accepted the connection and then did not serve the client, for an unknown cause.
+func mayBeClientOrEndpointFault(err error) bool {
 	if dial.IsLocal(err) {
 		return false
 	}
 	if d, ok := errors.AsType[*Declined](err); ok {
-		return !isDueToClient(d)
+		return !isClientOrQuotaRefusal(d)
 	}
 	noValidResponse := errors.Is(err, errNoUpgrade) || errors.Is(err, errNoConnack) || errors.Is(err, mqtt.ErrNotConnack)
 	return noValidResponse || hasAnswered(err)
 }
 
-// isDueToClient reports whether a refusal is known to be due to the client's behaviour. EMQX answers Server Busy to clients that reconnect
-// faster than it can clean up, and Quota Exceeded when the quota of a tenant or of the licence is used up. Only MQTT 5 has these codes.
-func isDueToClient(d *Declined) bool {
+// isClientOrQuotaRefusal reports whether a refusal is not the endpoint's fault. EMQX answers Server Busy to clients that reconnect faster
+// than it can clean up, and Quota Exceeded when the quota of a tenant or of the licence is used up. Only MQTT 5 has these codes.
+func isClientOrQuotaRefusal(d *Declined) bool {
 	if d.Level != mqtt.Level5 {
 		return false
 	}
@@ -101,11 +104,10 @@ func hasAnswered(err error) bool {
 	return refused || notUpgraded || err == errNoSession
 }
 
-// outcomeOf returns the outcome of a failed attempt whose endpoint does not become a suspect. If the endpoint has answered or is already
-// ejected, the outcome is Broken, which does not affect its health.
+// outcomeOf returns the outcome of a failed attempt whose endpoint does not become a suspect.
 func outcomeOf(err error) balancer.Outcome {
 	if err == errEjected || hasAnswered(err) {
-		return balancer.Broken
+		return noBlame
 	}
 	return dial.Outcome(err)
 }

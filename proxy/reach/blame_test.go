@@ -23,13 +23,13 @@ func TestALateRefusalCountsOnlyIfOthersServedMeanwhile(t *testing.T) {
 		stalled bool
 	}{{15 * time.Second, true}, {time.Millisecond, false}} {
 		a := suspect{err: refused, waited: c.waited}
-		if a.checkForStall(&next); a.clusterStalled != c.stalled {
+		if a.detectClusterStall(&next); a.clusterStalled != c.stalled {
 			t.Errorf("after %v: stalled %v, want %v", c.waited, a.clusterStalled, c.stalled)
 		}
 	}
 	next.Answered(time.Millisecond)
 	a := suspect{err: refused, waited: 15 * time.Second}
-	if a.checkForStall(&next); a.clusterStalled {
+	if a.detectClusterStall(&next); a.clusterStalled {
 		t.Error("not blamed though another endpoint served meanwhile")
 	}
 }

@@ -65,7 +65,7 @@ type Login struct {
 	Header   []byte // The PROXY header, if any. Run may append to it, to send it in one write with the next bytes.
 
 	Timeout     time.Duration // How long each endpoint may take to respond. It also limits retries; see retryGrace.
-	MaxTimeout  time.Duration // The wait is extended from Timeout up to this while no other endpoint would respond faster.
+	MaxTimeout  time.Duration // The wait is extended from Timeout up to this limit while no faster endpoint can be tried.
 	OneEndpoint bool          // Once any bytes were sent to an endpoint, no other is tried.
 
 	Upgrade       Upgrade        // nil without WebSocket
@@ -90,7 +90,7 @@ type Login struct {
 	failed         []accesslog.Attempt
 	authenticating bool // The client has received an AUTH packet, so no other endpoint can serve it.
 
-	// Only logIn uses these. They are fields because local variables would be allocated for every connection.
+	// With these, logIn gives up early on an unanswered SYN. As local variables, they would be allocated for every connection.
 	watched dial.Dialer
 	watch   balancer.Watch
 }
@@ -108,13 +108,13 @@ type Endpoint struct {
 // Release releases the source port and the lease of a closed connection, without affecting the endpoint's health.
 func (e *Endpoint) Release() {
 	e.Source.Release()
-	e.Lease.Done(balancer.Broken)
+	e.Lease.Done(noBlame)
 }
 
 // Run tries endpoints until one accepts the connection and, if there is a CONNECT, responds to it. The error is an [*Error] if all that
 // were tried have failed. Otherwise it is [balancer.ErrNoEndpoint], [ErrCanceled], [ErrClientLeft] or [ErrClientSilent].
 func (l *Login) Run() (Endpoint, Response, error) {
-	l.Search.Harmless = l.Takeover != nil // The client does not notice a refusal in a live move.
+	l.Search.Harmless = l.Takeover != nil // A live move may try endpoints that refuse logins: the client notices no refusal.
 	l.Search.NoRetry = len(l.Connect) == 0 || l.OneEndpoint || l.Search.Tries == 1
 	e, r, err := l.tryEach()
 	accepted := err == nil && r.Complete && r.ReasonCode == 0
@@ -130,9 +130,9 @@ func (l *Login) Abandon() {
 	if a.conn.Conn != nil {
 		a.conn.Reset()
 	}
-	a.lease.Done(balancer.Broken)
+	a.lease.Done(noBlame)
 	for i := range l.suspects {
-		l.suspects[i].lease.Done(balancer.Broken)
+		l.suspects[i].lease.Done(noBlame)
 	}
 }
 
@@ -156,7 +156,7 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 			return Endpoint{}, Response{}, err
 		}
 		for i := range l.suspects {
-			l.suspects[i].checkForStall(&lease)
+			l.suspects[i].detectClusterStall(&lease)
 		}
 		*a = attempt{lease: lease, login: l}
 		l.attemptBegan = time.Now()
@@ -169,7 +169,7 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 			Addr: lease.Addr(), Name: lease.Name(), Node: lease.Node(), ConnectTime: a.connectTime, Failed: true, Lasted: lasted,
 		})
 		if isClientGone(err) || err == ErrCanceled {
-			a.lease.Done(balancer.Broken)
+			a.lease.Done(noBlame)
 			return Endpoint{}, Response{}, err
 		}
 		last = last.withFailure(&lease, err)
@@ -185,7 +185,7 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 // mayTryAnother reports whether the search goes on after the current attempt has failed. It ends if the client is bound to this endpoint,
 // if the time is up, or if the process can open no more files.
 func (l *Login) mayTryAnother(err error) bool {
-	usedItsOneEndpoint := l.OneEndpoint && l.current.sent > 0 // The endpoint may have received CONNECT.
+	usedItsOneEndpoint := l.OneEndpoint && l.current.bytesSent > 0 // The endpoint may have received CONNECT.
 	if l.authenticating || usedItsOneEndpoint {
 		return false
 	}
@@ -201,7 +201,7 @@ func (l *Login) Frame(packet []byte) []byte {
 }
 
 // logIn connects to the endpoint of the current attempt, and waits for the response to a CONNECT, if there is one. After an error the
-// connection is closed. The exception is errNoSession, after which the caller must still log out.
+// connection is closed. The exception is errNoSession: the endpoint has accepted the login, so it must still be sent a DISCONNECT.
 func (l *Login) logIn(connect []byte, level byte) (Response, error) {
 	a := &l.current
 	addr := l.address()
@@ -245,7 +245,7 @@ func (l *Login) connect(d *dial.Dialer, addr string) error {
 	if err != nil {
 		return err
 	}
-	a.sent = len(l.Header) - len(unsent)
+	a.bytesSent = len(l.Header) - len(unsent)
 	if l.Upgrade != nil {
 		if err := l.upgrade(unsent); err != nil {
 			a.abandon(err)
@@ -253,8 +253,8 @@ func (l *Login) connect(d *dial.Dialer, addr string) error {
 		}
 		unsent = nil
 	}
-	if l.Takeover != nil {
-		if err := l.hold(); err != nil {
+	if l.Takeover != nil { // In a live move, the client's packets must be held back before CONNECT is sent.
+		if err := l.awaitClientHeld(); err != nil {
 			a.conn.Close()
 			return err
 		}
@@ -279,10 +279,10 @@ func (l *Login) isConnectStale() bool {
 }
 
 // upgrade requests a WebSocket from the endpoint.
-func (l *Login) upgrade(header []byte) error {
+func (l *Login) upgrade(unsentProxyHeader []byte) error {
 	a := &l.current
 	key := ws.NewKey()
-	_, err := a.Write(l.Upgrade.AppendRequest(header, key, l.From))
+	_, err := a.Write(l.Upgrade.AppendRequest(unsentProxyHeader, key, l.From))
 	if err == nil {
 		a.unread, err = ws.ReadAccepted(a.conn.Conn, key)
 	}

@@ -13,8 +13,8 @@ import (
 // Takeover connects a [Login] to a live move. In a live move, the client stays connected to mqedge, while mqedge sends its CONNECT to
 // another node to take the session over. The attempt fails if that node does not find the session. Package livemove implements Takeover.
 type Takeover interface {
-	// Hold is called before each CONNECT. It waits until the client's packets are held back, so that the session may be taken over. If it
-	// returns false, the search ends.
+	// Hold is called before each CONNECT. It waits until the client's packets are held back, so that the CONNECT may take the session over.
+	// It returns false if the move is over, and no further endpoint is then tried.
 	Hold() bool
 	// Failed reports a CONNECT that has not taken the session over; see [takeover.Move.Failed]. leftEmpty means that the CONNECT has
 	// created an empty session on the endpoint, which could not be discarded.
@@ -50,39 +50,40 @@ func (l *Login) takeOver() (Response, error) {
 func (l *Login) undoEmptyLogin(r Response) error {
 	a := &l.current
 	l.logOut(r)
-	discarded := l.Level == mqtt.Level5 // Only a DISCONNECT of MQTT 5 can end the session.
+	discarded := l.Level == mqtt.Level5 // With MQTT 5, logOut has ended the session.
 	if !discarded {
 		discarded = l.discard(a.lease)
 	}
 	l.Takeover.Failed(takeover.SessionMissing, a.lease.Addr(), !discarded)
-	if !l.Takeover.Hold() { // The move is over. The session may really have ended, so do not blame the endpoint.
+	if moveIsOver := !l.Takeover.Hold(); moveIsOver { // The session may really have ended, so do not blame the endpoint.
 		return ErrCanceled
 	}
 	return errNoSession
 }
 
 // reportFailedTakeover tells the move why the endpoint has not accepted CONNECT. It returns the error of the attempt, which is ErrCanceled
-// if the caller has caused the failure.
+// if canceling the move has caused the failure.
 func (l *Login) reportFailedTakeover(err error) error {
-	reason := takeover.TimedOut
+	reason := takeover.TimedOut // This also covers a canceled move.
 	switch {
 	case hasAnswered(err):
 		reason = takeover.Refused
 	case err == ErrClientLeft:
 		reason = takeover.Closing
-	case l.Client.Left() && l.Caller.Canceled(): // The caller has reset the connection.
+	case l.Client.Left() && l.Caller.Canceled(): // Canceling the move has reset the connection to the endpoint.
 		err = ErrCanceled
 	case errors.Is(err, errClosed):
 		reason = takeover.NewNodeClosed
 	case errors.Is(err, mqtt.ErrNotConnack):
 		reason = takeover.UnexpectedPacket
 	}
-	l.Takeover.Failed(reason, l.current.lease.Addr(), false)
+	const leftEmpty = false
+	l.Takeover.Failed(reason, l.current.lease.Addr(), leftEmpty)
 	return err
 }
 
-// hold waits in [Takeover].Hold, and returns nil when CONNECT may be sent.
-func (l *Login) hold() error {
+// awaitClientHeld waits in [Takeover].Hold, and returns nil when CONNECT may be sent.
+func (l *Login) awaitClientHeld() error {
 	a := &l.current
 	start := time.Now()
 	ready := l.Takeover.Hold()
@@ -120,11 +121,12 @@ func (l *Login) PublishWill(lease balancer.Lease, resumes bool) {
 	c := &extra.current.conn
 	defer c.Close()
 	madeEmptySession := resumes && !r.SessionPresent
-	if madeEmptySession { // End that session with Clean Start, which publishes the will. A DISCONNECT would discard the will.
+	if madeEmptySession {
+		// Close without DISCONNECT, which would discard the will, and wait for the broker to close too.
 		c.SetDeadline(time.Now().Add(logoutTimeout))
 		c.CloseWrite()
 		io.Copy(io.Discard, c)
-		l.discard(lease)
+		l.discard(lease) // Ending the empty session publishes the will.
 	}
 }
 

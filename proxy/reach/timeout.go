@@ -2,32 +2,34 @@ package reach
 
 import "time"
 
-// keepsWaiting is called every few seconds while the current endpoint has not responded to CONNECT. It reports whether to go on waiting.
+// decideToKeepWaiting is called at least every overdueAfter while the current endpoint has not responded to CONNECT. It reports whether to
+// go on waiting, and records in l.extension how much of the wait is exempt from the time limit for retries.
 //
 // The wait normally ends after [Login].Timeout. But all endpoints may be slow, for example because they share an authentication database.
 // Starting again elsewhere would then only lose this login's progress and add load. So the wait is extended, up to MaxTimeout, unless a
 // faster endpoint can still be tried.
-func (l *Login) keepsWaiting() bool {
+func (l *Login) decideToKeepWaiting() bool {
 	a := &l.current
 	waited := time.Since(a.waitingSince)
 	if waited < l.Timeout {
 		return true
 	}
 	if waited >= l.MaxTimeout {
-		l.extension = 0 // Now the whole wait counts in isTooLateForAnother, so that the client does not repeat it at another endpoint.
+		l.extension = 0 // The client must not repeat such a long wait at another endpoint.
 		return false
 	}
 	l.extension = waited - l.Timeout
-	return l.isTooLateForAnother() || !l.Search.HasPromptAlternative(&a.lease)
+	canTryFasterEndpoint := !l.isTooLateForAnother() && l.Search.HasPromptAlternative(&a.lease)
+	return !canTryFasterEndpoint
 }
 
-// nextReadTimeout returns how long to wait for a response before [Login.keepsWaiting] decides again.
+// nextReadTimeout returns how long to wait for a response before [Login.decideToKeepWaiting] decides again.
 func (l *Login) nextReadTimeout() time.Duration {
 	waited := time.Since(l.current.waitingSince)
 	if waited < l.Timeout {
-		return min(probeAfter, l.Timeout-waited)
+		return min(overdueAfter, l.Timeout-waited)
 	}
-	return min(probeAfter, l.MaxTimeout-waited)
+	return min(overdueAfter, l.MaxTimeout-waited)
 }
 
 // isTooLateForAnother reports whether it is too late to try another endpoint. The extension of a wait beyond Timeout does not count.

@@ -27,10 +27,10 @@ func TestALoginWaitsLongerOnlyIfNoOtherEndpointWouldBeFaster(t *testing.T) {
 	const usual, longest = 30 * time.Second, 2 * time.Minute
 	type behaviour func(l *balancer.Lease, second int)
 	idle := func(*balancer.Lease, int) {}
-	slow := func(l *balancer.Lease, _ int) { l.LoginOverdue(0, 1, probeAfter) }
+	slow := func(l *balancer.Lease, _ int) { l.LoginOverdue(0, 1, overdueAfter) }
 	down := func(l *balancer.Lease, _ int) { l.Done(balancer.ConnectFailed) }
 	recovers := func(l *balancer.Lease, second int) {
-		l.LoginOverdue(0, 1, probeAfter)
+		l.LoginOverdue(0, 1, overdueAfter)
 		if second >= 58 {
 			l.Answered(time.Millisecond)
 		}
