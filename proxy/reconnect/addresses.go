@@ -28,8 +28,8 @@ type Address struct {
 	Time   time.Time `json:"time"`       // when the latest one ended
 }
 
-// addressTable finds such addresses in two stages. Each address first gets only a small counter. When that is full, it gets an
-// addressRecord. The zero value is empty and ready.
+// addressTable finds such addresses in two stages. Each address first gets only a small counter. After a few connections
+// (counterLimit), it gets an addressRecord, which counts on towards addressThreshold. The zero value is empty and ready.
 type addressTable [shards]addressShard
 
 type addressShard struct {
@@ -49,7 +49,7 @@ type addressRecord struct {
 
 // add counts a connection. hasNewID says that no other connection with its client id was counted recently.
 func (t *addressTable) add(c *Connection, hasNewID bool) {
-	bytes := c.Address.As16()
+	bytes := c.Origin.Address.As16()
 	key := xxhash.Sum64(bytes[:])
 	isShortWithNewID := hasNewID && c.End.Sub(c.Start) < shortTime
 	s := &t[key%shards]
@@ -79,7 +79,9 @@ func (t *addressTable) list(now time.Time) []Address {
 		}
 		s.mu.Unlock()
 	}
-	slices.SortFunc(all, func(a, b Address) int { return cmp.Or(cmp.Compare(b.Count, a.Count), a.Address.Compare(b.Address)) })
+	slices.SortFunc(all, func(a, b Address) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), a.Origin.Address.Compare(b.Origin.Address))
+	})
 	return all
 }
 
@@ -98,16 +100,17 @@ func (s *addressShard) count(key uint64, c *Connection) {
 	if s.counters == nil {
 		s.counters = new(counters)
 	}
-	first, earlier := s.counters.add(key, c.End)
-	if earlier < maxCount {
+	first, countBefore := s.counters.add(key, c.End)
+	if countBefore < counterLimit {
 		return
 	}
 	at := slices.IndexFunc(s.records[:], func(r *addressRecord) bool { return r.isUnused(c.End) })
 	if at < 0 {
 		return
 	}
-	r := &addressRecord{Address: Address{Origin: c.Origin, Count: maxCount, First: first}, windowStart: first, inWindow: maxCount}
-	r.Username, r.CommonName = clonePrefix(c.Username), clonePrefix(c.CommonName)
+	origin := c.Origin
+	origin.Username, origin.CommonName = clonePrefix(c.Username), clonePrefix(c.CommonName)
+	r := &addressRecord{Address: Address{Origin: origin, Count: counterLimit, First: first}, windowStart: first, inWindow: counterLimit}
 	r.add(c)
 	s.keys[at], s.records[at] = key, r
 }

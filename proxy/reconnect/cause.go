@@ -19,7 +19,7 @@ func (r Report) Diagnose(history *device.Report) {
 }
 
 // explainsMostEnds reports whether most of the ended connections in events look like takeovers: the broker ended them, no later than
-// c.Time. A client id stays in the report for the [Retention], so its newer connections may have ended for other reasons.
+// the last end that c records (c.Time). Newer connections may have ended for other reasons, because c stays listed for the [Retention].
 func (c *Client) explainsMostEnds(events []device.Event) bool {
 	var ends, possibleTakeovers int
 	for _, e := range events {
@@ -42,16 +42,16 @@ func (c *Client) explainCause(connections []Connection) {
 	}
 	var losses []device.Loss
 	codes := make(map[byte]int)
-	for _, connection := range slices.Backward(connections) {
+	for _, connection := range slices.Backward(connections) { // RepeatedLoss needs the latest first.
 		losses = append(losses, connection.Loss)
-		if connection.rulesOutTakeover() {
+		if connection.hasNonTakeoverCode() {
 			codes[connection.BrokerCode]++
 		}
 	}
 	if loss, found := device.RepeatedLoss(losses); found {
 		c.Explanation = loss.Explain()
 		if loss.WasIdle() {
-			c.SameSilence = loss.Silence.Seconds()
+			c.SameSilence = loss.Silence.Seconds() // The idle time after which they were lost.
 		}
 		return
 	}
@@ -62,7 +62,7 @@ func (c *Client) explainCause(connections []Connection) {
 	}
 }
 
-// rulesOutTakeover reports whether the broker's DISCONNECT gave a reason other than "Session taken over".
-func (c *Connection) rulesOutTakeover() bool {
+// hasNonTakeoverCode reports whether the broker's DISCONNECT gave a reason other than "Session taken over".
+func (c *Connection) hasNonTakeoverCode() bool {
 	return c.BrokerCode != 0 && c.BrokerCode != mqtt.SessionTakenOver
 }

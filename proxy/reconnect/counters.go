@@ -6,8 +6,8 @@ import "time"
 // first gets only a small counter.
 
 const (
-	// At maxCount a counter is full, and the next connection creates a Record. A device that connects once a minute never fills its counter.
-	maxCount = 6
+	// The next connection after counterLimit creates a Record. A device that connects once a minute never fills its counter.
+	counterLimit = 6
 
 	countBits = 3
 	countMask = 1<<countBits - 1
@@ -45,8 +45,8 @@ func (cs *counters) bucketOf(key uint64) *bucket {
 	return &cs.used[*position-1]
 }
 
-// add counts a connection. It returns when the first counted connection ended, and the count before this one, which stops at maxCount.
-func (cs *counters) add(key uint64, now time.Time) (first time.Time, earlier int) {
+// add counts a connection. It returns when the first counted connection ended, and the count before this one, up to counterLimit.
+func (cs *counters) add(key uint64, now time.Time) (first time.Time, countBefore int) {
 	b := cs.bucketOf(key)
 	tag, seconds := uint32(key>>32)&^countMask, uint32(now.Unix())
 	at := 0
@@ -59,11 +59,11 @@ func (cs *counters) add(key uint64, now time.Time) (first time.Time, earlier int
 	if otherKey := c.tagAndCount&^countMask != tag; otherKey || age.Abs() >= Window {
 		c = counter{tag, seconds}
 	}
-	earlier = int(c.tagAndCount & countMask)
-	if earlier < maxCount {
+	countBefore = int(c.tagAndCount & countMask)
+	if countBefore < counterLimit {
 		c.tagAndCount++
 	}
 	copy(b[1:at+1], b[:at])
 	b[0] = c
-	return time.Unix(int64(c.first), 0), earlier
+	return time.Unix(int64(c.first), 0), countBefore
 }

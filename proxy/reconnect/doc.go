@@ -2,8 +2,8 @@
 // with the same id displace each other forever, because a broker closes the old connection whenever the id logs in again.
 //
 // Package proxy tells the [Tracker] about a connection only when the connection ends. So the setup of a connection costs nothing here, an
-// open connection stores nothing, and a live move is no event at all. The start and end times of two connections still show whether the
-// second connection has displaced the first.
+// open connection stores nothing, and moving a connected client to another node does not count. The start and end times of two connections
+// still show whether the second connection has displaced the first.
 //
 // The tracker has two stages, both of a fixed size. The first stage has only a small counter for each hash of a client id, so that it can
 // hold all ids of a reconnect storm. When a counter is full, the client id gets a [Record] of its latest connections in the second stage.

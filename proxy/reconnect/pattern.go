@@ -25,7 +25,7 @@ func patternOf(connections []Connection) Pattern {
 		}
 		byBroker++
 		// A broker closes the old connection when it gets the CONNECT of the new one (MQTT-3.1.4-3), so the two overlap.
-		if connections[i+1].Start.Before(c.End) && !c.rulesOutTakeover() {
+		if connections[i+1].Start.Before(c.End) && !c.hasNonTakeoverCode() {
 			takeovers++
 		}
 	}

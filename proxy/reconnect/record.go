@@ -38,7 +38,7 @@ type Connection struct {
 }
 
 // Record has the latest connections of a client id that keeps reconnecting to one upstream. The [Tracker] only counts an id's first few
-// connections, and then creates the record. An upgrade passes its JSON to the next process, so do not change the meaning of a field.
+// connections, and then creates the record. A binary upgrade hands records over as JSON, so do not change the meaning of a field.
 type Record struct {
 	Key      uint64       `json:"key"` // the hash of the client id and the upstream
 	Upstream string       `json:"upstream"`
@@ -46,7 +46,7 @@ type Record struct {
 	First    time.Time    `json:"first"`    // when the first counted connection ended
 	Count    uint64       `json:"count"`    // connections since then
 	Recent   []Connection `json:"recent"`   // in the order of their ends; never empty
-	Reported time.Time    `json:"reported"` // when Threshold connections had last ended within one Window; zero if never
+	Reported time.Time    `json:"reported"` // when the id last reached the Threshold; zero if never
 }
 
 // add appends a connection, and updates Reported if the latest Threshold connections have ended within the Window.
@@ -79,8 +79,11 @@ func (r *Record) isActive(now time.Time) bool { return now.Sub(r.Reported) < Win
 // isListed reports whether the client id is part of a [Report].
 func (r *Record) isListed(now time.Time) bool { return now.Sub(r.Reported) < Retention }
 
-// isIdle reports whether the record is older than a Window and is not active, so that it may be replaced.
-func (r *Record) isIdle(now time.Time) bool { return !r.isActive(now) && now.Sub(r.First) >= Window }
+// isReplaceable reports whether another client id may take the record's place: it has had a whole Window to reach the Threshold, and is
+// not active.
+func (r *Record) isReplaceable(now time.Time) bool {
+	return !r.isActive(now) && now.Sub(r.First) >= Window
+}
 
 // isExpired reports whether the record is of no further use: it is not listed, and its latest connection is older than a Window.
 func (r *Record) isExpired(now time.Time) bool {

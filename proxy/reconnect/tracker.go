@@ -21,11 +21,11 @@ const (
 	recordsPerShard = 16
 )
 
-// Tracker finds the client ids that reconnect unusually often. Each id first gets only a small counter. When that reaches maxCount, the id
-// gets a [Record] of its latest connections. The zero value is empty and ready. Its methods may be called concurrently.
+// Tracker finds the client ids that reconnect unusually often. Each id first gets only a small counter. At counterLimit, which is below
+// the Threshold, the id gets a [Record] of its latest connections. The zero value is ready to use. It is safe for concurrent use.
 type Tracker struct {
 	shards    [shards]shard
-	addresses addressTable
+	addresses addressTable // Finds devices that use a new client id, or none, each time.
 }
 
 type shard struct {
@@ -45,17 +45,17 @@ func (t *Tracker) Ended(upstream, clientID string, c Connection) {
 	if c.End.Sub(c.Start) >= Window {
 		return
 	}
-	earlier := 0
+	countBefore := 0
 	if clientID != "" {
-		earlier = t.countID(upstream, clientID, c)
+		countBefore = t.countID(upstream, clientID, c)
 	}
-	if earlier < maxCount { // Connections are also counted by address, except those of an id that is already known to loop.
-		hasNewID := earlier == 0
+	if reconnectsWithSameID := countBefore >= counterLimit; !reconnectsWithSameID {
+		hasNewID := countBefore == 0
 		t.addresses.add(&c, hasNewID)
 	}
 }
 
-// countID counts a connection of a client id, and returns the number of its recent connections before this one, up to maxCount.
+// countID counts a connection of a client id, and returns the number of its recent connections before this one, up to counterLimit.
 func (t *Tracker) countID(upstream, clientID string, c Connection) int {
 	key := xxhash.Sum64String(clientID) ^ bits.RotateLeft64(xxhash.Sum64String(upstream), 1)
 	s := &t.shards[key%shards]
@@ -64,25 +64,25 @@ func (t *Tracker) countID(upstream, clientID string, c Connection) int {
 	if at := s.find(key); at >= 0 {
 		if r := s.records[at]; !r.isExpired(c.End) {
 			r.add(c)
-			return maxCount
+			return counterLimit
 		}
 		s.records[at] = nil
 	}
 	if s.counters == nil {
 		s.counters = new(counters)
 	}
-	first, earlier := s.counters.add(key, c.End)
-	if earlier < maxCount {
-		return earlier
+	first, countBefore := s.counters.add(key, c.End)
+	if countBefore < counterLimit {
+		return countBefore
 	}
 	at := s.indexForNew(c.End, c.ByBroker)
 	if at < 0 {
-		return maxCount
+		return counterLimit
 	}
-	r := &Record{Key: key, Upstream: upstream, ID: []byte(truncateID(clientID)), First: first, Count: maxCount}
+	r := &Record{Key: key, Upstream: upstream, ID: []byte(truncateID(clientID)), First: first, Count: counterLimit}
 	r.add(c)
 	s.keys[at], s.records[at] = key, r
-	return maxCount
+	return counterLimit
 }
 
 // Active returns how many client ids reconnect unusually often now.
@@ -96,7 +96,7 @@ func (t *Tracker) Active(now time.Time) int {
 	return n
 }
 
-// Save returns the records for the next process. The counters are left out: a client that loops fills its counter again within seconds.
+// Save returns the records for a binary upgrade. It leaves out the counters, because frequent reconnects soon fill them again.
 func (t *Tracker) Save(now time.Time) []Record {
 	var all []Record
 	t.each(func(r *Record) {
@@ -160,23 +160,23 @@ func (s *shard) find(key uint64) int {
 	return -1
 }
 
-// indexForNew returns the index for a new record, or -1 if all records are in use. A record in use is normally not evicted, because if
-// records evicted each other, none would reach the Threshold.
+// indexForNew returns the index for a new record, or -1. It prefers a free or expired slot, and then a replaceable record. The other
+// records have recently reached the Threshold, or are still new. It keeps them, because if records evicted each other, none would reach it.
 //
 // The exception is a client that the broker has disconnected (byBroker), as happens when two devices share an id. It may evict a record
 // without such disconnects. Otherwise devices in a crash loop could fill all records, and the shared id would go unreported.
 func (s *shard) indexForNew(now time.Time, byBroker bool) int {
-	idle := -1
+	replaceable := -1
 	for i, r := range s.records {
 		switch {
 		case r == nil || r.isExpired(now):
 			return i
-		case r.isIdle(now) && (idle < 0 || r.Reported.Before(s.records[idle].Reported)):
-			idle = i
+		case r.isReplaceable(now) && (replaceable < 0 || r.Reported.Before(s.records[replaceable].Reported)):
+			replaceable = i
 		}
 	}
-	if idle >= 0 {
-		return idle
+	if replaceable >= 0 {
+		return replaceable
 	}
 	s.lastOverflow = now
 	if !byBroker {
