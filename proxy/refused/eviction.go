@@ -22,7 +22,6 @@ type queuedEntry struct {
 	inQueue, inAddressQueue *list.Element
 }
 
-// addressQueue has the entries of one address.
 type addressQueue struct {
 	entries list.List // of *queuedEntry, the latest last; never empty
 	index   int       // The position in the addressHeap.

@@ -36,10 +36,11 @@ func explainTLS(err error, f Facts) Explanation {
 			continue
 		}
 		rejectsCertificate := e.Explanation == serverCertUntrusted || e.Explanation == serverCertExpired
+		chainIsNotValidNow, clientMayLackCurve := f.Invalid != nil, f.Curve != nil
 		switch {
-		case rejectsCertificate && f.Invalid != nil:
+		case rejectsCertificate && chainIsNotValidNow:
 			return explainInvalidChain("the client rejected the server's certificate", f.Invalid)
-		case e.Explanation == serverCertUntrusted && f.Curve != nil: // Distrust is then only one of the possible causes.
+		case e.Explanation == serverCertUntrusted && clientMayLackCurve: // The chain's elliptic curve may be the cause, not distrust.
 			return explainRejection(Explanation{"the client rejected the server's certificate", remedyUntrusted}, f)
 		case e.Explanation == serverCertUntrusted:
 			return explainRejection(serverCertUntrusted, f)
@@ -55,7 +56,7 @@ func explainTLS(err error, f Facts) Explanation {
 }
 
 // explainRejection takes x, the explanation for a client that may have rejected the server's certificate, and adds what is known to be
-// wrong with that certificate. A missing server name does not change the remedy, because many devices do not check the name.
+// wrong with that certificate. If it lacks the requested name, the remedy stays the same, because many devices do not check the name.
 func explainRejection(x Explanation, f Facts) Explanation {
 	switch {
 	case f.Invalid != nil:
@@ -97,14 +98,13 @@ var handshakeErrors = []struct {
 }{
 	{tlserror.PeerUnknownCertificate, serverCertUntrusted},
 	{tlserror.PeerBadCertificate, serverCertUntrusted},
-	{tlserror.BadRecordMAC, serverCertUntrusted},
+	{tlserror.BadRecordMAC, serverCertUntrusted}, // This is how OpenSSL's rejection looks in TLS 1.3.
 	{tlserror.PeerExpiredCertificate, serverCertExpired},
 	{tlserror.NotTLS, Explanation{"the client does not use TLS, which this listener requires", "turn on TLS in the client, or let it connect to a port without TLS"}},
 	{tlserror.NoClientCertificate, Explanation{"the client has no certificate, which tls.client_auth requires", certs.RemedyNoCertificate}},
 	{tlserror.ClientProtocolsUnknown, Explanation{"the client offers only application protocols (ALPN) that the listener does not have", "add one of the client's protocols to tls.alpn"}},
 }
 
-// explainClientCertificate explains why a client's certificate was not accepted.
 func explainClientCertificate(bad *tls.CertificateVerificationError, now time.Time) Explanation {
 	for i, cert := range bad.UnverifiedCertificates {
 		whose := "the client's certificate"
@@ -118,6 +118,7 @@ func explainClientCertificate(bad *tls.CertificateVerificationError, now time.Ti
 			return Explanation{whose + " is not valid before " + cert.NotBefore.UTC().Format(time.DateOnly), "correct the clock of this host, or wait"}
 		}
 	}
+	// Blame an unknown CA only if certs.Remedy knows no more specific cause.
 	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](bad.Err); ok && certs.Remedy(bad) == "" {
 		issuer := ""
 		if unknown.Cert != nil {
