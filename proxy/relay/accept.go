@@ -11,22 +11,22 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// Acceptor accepts the connections of a listening socket for its relay. With event loops it does so in a coroutine of the first loop, and
-// otherwise with a net.TCPListener.
+// Acceptor accepts the connections of a listening socket, as far as the relay's budget of memory and files permits. If the relay has event
+// loops, it runs as a coroutine, which the first event loop suspends and resumes. Otherwise it uses a net.TCPListener.
 type Acceptor struct {
-	relay        *Relay
-	ln           *net.TCPListener // nil with loops
-	loopListener *Conn            // nil without loops
-	storm        bool             // Connections arrive faster than they are accepted. Only the loop uses this field.
+	relay            *Relay
+	ln               *net.TCPListener // nil with loops
+	loopListener     *Conn            // nil without loops
+	inReconnectStorm bool             // Connections arrive faster than they are accepted. Only the event loop uses it.
 
 	mu                 sync.Mutex
 	running            bool
-	finishing          bool // Finish was called; constant after Close
-	acceptedAfterClose int
+	finishing          bool // Finish was called; may be read without mu after Close
+	acceptedAfterClose int  // connections accepted since Finish
 	closed             chan struct{}
 	woken              chan struct{} // capacity 1; only without loops
 	suspended          atomic.Bool
-	clients            atomic.Uint32 // the budget.Clients given to Expect
+	clientKind         atomic.Uint32 // a budget.Clients
 }
 
 // Acceptor returns an acceptor that takes ownership of ln. Its connections have the TCP_NODELAY option of ln, and the
@@ -129,8 +129,8 @@ func (a *Acceptor) Close() {
 	}
 }
 
-// Finish is like Close, but Accept first returns the connections in the kernel's queue, as far as the budget
-// permits. In the portable implementation it is the same as Close.
+// Finish is like Close, but Accept first returns the connections in the kernel's queue, as far as the budget permits. Without event loops
+// it is the same as Close.
 func (a *Acceptor) Finish() {
 	a.mu.Lock()
 	a.finishing = true
@@ -164,14 +164,14 @@ func (a *Acceptor) Accept() (*Conn, error) {
 	}
 	tcp, err := a.ln.AcceptTCP()
 	for errors.Is(err, os.ErrDeadlineExceeded) { // Suspend has set the deadline.
-		for a.suspended.Load() && a.park() == nil {
+		for a.suspended.Load() && a.waitForWake() == nil {
 		}
 		tcp, err = a.ln.AcceptTCP()
 	}
 	if err != nil {
 		return nil, err
 	}
-	admission, err := a.awaitAdmission()
+	admission, err := a.awaitAdmission() // Meanwhile, tcp is open but not yet charged.
 	if err != nil {
 		tcp.Close()
 		return nil, err
@@ -184,7 +184,7 @@ func (a *Acceptor) Accept() (*Conn, error) {
 	return c, err
 }
 
-// Pause waits for d. It returns false if Close ended the wait.
+// Pause sleeps for d. It returns false if Close ended the wait.
 func (a *Acceptor) Pause(d time.Duration) bool {
 	if a.loopListener != nil {
 		return a.loopListener.socket.pause(d)
@@ -197,8 +197,8 @@ func (a *Acceptor) Pause(d time.Duration) bool {
 	}
 }
 
-// park waits for wake. It returns net.ErrClosed after Close, and may also return nil spuriously.
-func (a *Acceptor) park() error {
+// waitForWake returns net.ErrClosed after Close, and may also return nil spuriously.
+func (a *Acceptor) waitForWake() error {
 	if a.loopListener != nil {
 		return a.loopListener.socket.waitForWake()
 	}

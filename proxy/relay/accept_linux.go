@@ -21,8 +21,8 @@ func (r *Relay) listenInLoop(raw syscall.RawConn) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.loops[0].setups.Add(1)
-	return &Conn{socket: socket{fd: fd, slot: -1, loop: r.loops[0], bound: fixedLocalAddress(fd)}}, nil
+	r.loops[0].setups.Add(1) // setups counts coroutines, including the acceptor's.
+	return &Conn{socket: socket{fd: fd, slot: noSlot, loop: r.loops[0], bound: fixedLocalAddress(fd)}}, nil
 }
 
 // fixedLocalAddress returns the local address that all connections of a listening socket have, or nil if they may differ. A transparent
@@ -46,13 +46,13 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			return nil, net.ErrClosed
 		}
 		if s.batch++; s.batch > acceptBatch { // let other coroutines run
-			s.batch, a.storm = 0, true
+			s.batch, a.inReconnectStorm = 0, true
 			s.coroutine.makeRunnable()
 			s.coroutine.yield(struct{}{})
 			continue
 		}
 		if a.suspended.Load() && !closed {
-			a.park()
+			a.waitForWake()
 			continue
 		}
 		admission, err := a.awaitAdmission()
@@ -69,14 +69,14 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			if closed {
 				a.acceptedAfterClose++
 			}
-			l := a.relay.chooseForCoroutine(a.storm)
-			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, bound: s.bound, acceptor: a, loop: l}, admission: admission}, nil
+			l := a.relay.chooseLoopForSetup(a.inReconnectStorm)
+			return &Conn{socket: socket{fd: fd, slot: noSlot, peer: from, bound: s.bound, acceptor: a, loop: l}, admission: admission}, nil
 		case err == unix.EINTR, closed && err == unix.ECONNABORTED:
 		case closed: // the queue is empty, or there are no descriptors
 			return nil, net.ErrClosed
 		case err == unix.EAGAIN:
-			s.batch, a.storm = 0, false
-			if err := s.wait(toRead, 0); err != nil && !s.coroutine.aborted {
+			s.batch, a.inReconnectStorm = 0, false
+			if err := s.wait(toRead, noDeadline); err != nil && !s.coroutine.aborted {
 				return nil, err
 			}
 		default:
@@ -127,11 +127,12 @@ func (s *socket) file() (*os.File, error) {
 }
 
 // waitForWake yields until the coroutine is resumed by something other than the socket.
-func (s *socket) waitForWake() error { return s.coroutine.wait(0) }
+func (s *socket) waitForWake() error { return s.coroutine.wait(noDeadline) }
 
 // pause yields for d. It returns false if the coroutine was aborted.
 func (s *socket) pause(d time.Duration) bool {
-	for deadline := s.deadlineTick(time.Now().Add(d)); s.coroutine.wait(deadline) == nil; {
+	deadline := s.deadlineTick(time.Now().Add(d))
+	for s.coroutine.wait(deadline) == nil { // resumed early
 	}
 	return !s.coroutine.aborted
 }

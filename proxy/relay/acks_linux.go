@@ -16,7 +16,7 @@ func ProbeEndpoints(pairs []Pair, t TCP) []Acks {
 	for i, p := range pairs {
 		visitEndpoint(p, func(fd int) {
 			acks[i] = acksOf(fd)
-			t.adjustProbes(fd)
+			t.updateKeepAlive(fd)
 		}, visits.Done)
 	}
 	visits.Wait()
@@ -42,7 +42,7 @@ func visitEndpoint(pair Pair, visit func(fd int), done func()) {
 		l := p.owner()
 		posted := l.post(message{call: func() {
 			if l.isRelaying(p) {
-				l.startProbes(p) // Postponed keepalive settings would otherwise overwrite what visit sets.
+				l.applyPostponedKeepAlive(p) // Postponed keepalive settings would otherwise overwrite what visit sets.
 				visit(int(p.sides[upstream].fd))
 			}
 			done()

@@ -10,18 +10,19 @@ import (
 // addToLoop implements [Relay.Add] for event loops. It takes the sockets from the client c and the endpoint u, and gives them to a loop as
 // a new pair, which the loop then relays.
 //
-// Until now, each socket has belonged either to Go's netpoller (Conn.tcp is set) or to an event loop (Conn.tcp is nil). A socket that is in
-// the chosen loop's epoll instance already stays registered there.
+// Until now, each socket has belonged either to Go's netpoller or to an event loop. A socket that is in the chosen loop's epoll instance
+// already stays registered there.
 func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, error) {
-	l := r.chooseAfterSetup(c.conn.socket.loop)
+	l := r.chooseLoopAfterSetup(c.conn.socket.loop)
 	p := &loopPair{follow: o.Follow}
 	p.pairState = newPairState(o, done)
-	p.window.queue.noteWrite() // the kernel may still hold what the setup wrote to the client
-	m := message{pair: p, postponed: u.conn.socket.postponed.take()}
-	for i, e := range [...]connLayers{c, u} {
-		fd, err := e.conn.fdForLoop()
+	p.noteWriteToClient() // the kernel may still hold what the setup wrote to the client
+
+	m := message{pair: p, keepAlive: u.conn.socket.postponedKeepAlive.take()} // taken, so that fdForLoop does not apply it
+	for i, layers := range [...]connLayers{c, u} {
+		fd, err := layers.conn.fdForLoop()
 		if err != nil {
-			if i > 0 && c.conn.tcp != nil {
+			if i > 0 && !c.conn.inLoop() {
 				unix.Close(int(p.sides[0].fd)) // the client's duplicate
 			}
 			return nil, err
@@ -29,19 +30,20 @@ func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, 
 		p.sides[i].fd = int32(fd)
 	}
 	callerInLoop := c.conn.coroutineIn(l)
-	if callerInLoop && u.conn.tcp == nil {
-		m.epollUnchanged = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket})
+	if callerInLoop && u.conn.inLoop() {
+		m.epollUnchanged = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket}) // Reuse the setup's epoll entries.
 	}
-	for i, e := range [...]connLayers{c.switchRecords(), u.switchRecords()} {
-		p.sides[i].tls = e.tlsSide()
-		// crypto/tls may hold decrypted bytes that leftOver cannot see. Setting m.leftOver makes the loop read from it at once.
-		if rest := e.leftOver(); e.std != nil || !rest.isEmpty() {
+	c, u = c.tryReplaceStdTLS(), u.tryReplaceStdTLS()
+	for i, layers := range [...]connLayers{c, u} {
+		p.sides[i].tls = layers.tlsSide()
+		// crypto/tls may hold decrypted bytes that takeLeftOver cannot see. Setting m.leftOver makes the loop read from it at once.
+		if rest := layers.takeLeftOver(); layers.stdTLS != nil || !rest.isEmpty() {
 			if m.leftOver == nil {
 				m.leftOver = new([2]leftOver)
 			}
 			m.leftOver[i] = rest
 		}
-		m.registered[i] = e.conn.releaseTo(l)
+		m.registered[i] = layers.conn.releaseTo(l)
 	}
 	l.countPairs(1)
 	r.active.Add(1)
@@ -56,14 +58,14 @@ func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, 
 
 // coroutineIn reports whether the setup of c is running as a coroutine of l. If so, the caller is that coroutine, and may touch l.
 func (c *Conn) coroutineIn(l *loop) bool {
-	return c.tcp == nil && c.socket.loop == l && c.socket.coroutine != nil
+	return c.inLoop() && c.socket.loop == l && c.socket.coroutine != nil
 }
 
 // fdForLoop returns the socket's descriptor, or a duplicate if Go's netpoller owns it. It first applies any TCP keepalive settings that
-// are still postponed; see [postponedProbes].
+// are still postponed.
 func (c *Conn) fdForLoop() (int, error) {
-	if c.tcp == nil {
-		c.socket.postponed.start(c.socket.fd)
+	if c.inLoop() {
+		c.socket.postponedKeepAlive.start(c.socket.fd)
 		return c.socket.fd, nil
 	}
 	return duplicate(c.raw)
@@ -72,10 +74,10 @@ func (c *Conn) fdForLoop() (int, error) {
 // releaseTo gives up the socket, so that l is its only user. It reports whether the socket is in l's epoll instance already.
 func (c *Conn) releaseTo(l *loop) (registered bool) {
 	c.relayed = true
-	if c.tcp != nil {
+	if !c.inLoop() {
 		c.tcp.Close() // this descriptor belongs to Go's netpoller; the loop has the duplicate
 		c.tcp, c.raw = nil, nil
-		c.socket.fd, c.socket.slot = -1, -1
+		c.socket.fd, c.socket.slot = -1, noSlot
 		return false
 	}
 	registered = c.socket.forget()

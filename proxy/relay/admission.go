@@ -6,10 +6,10 @@ import "github.com/mqedge/mqedge/proxy/budget"
 // serves connections outside the relay. The budget is unlimited until the first call of [budget.Budget.Update].
 func (r *Relay) Budget() *budget.Budget { return r.budget }
 
-// Expect declares which kind of clients connect to the acceptor's socket. Part of the budget is reserved for the connections on which EMQX
-// calls its hooks, and c decides whether this acceptor may use that reserve. By default it may not.
-func (a *Acceptor) Expect(c budget.Clients) {
-	if budget.Clients(a.clients.Swap(uint32(c))) == c {
+// Expect sets the kind of the acceptor's clients. Part of the budget is reserved for the connections on which EMQX calls its hooks, and
+// the kind decides whether this acceptor may use that reserve. By default it may not.
+func (a *Acceptor) Expect(kind budget.Clients) {
+	if budget.Clients(a.clientKind.Swap(uint32(kind))) == kind {
 		return
 	}
 	a.mu.Lock()
@@ -28,15 +28,13 @@ type waiter struct{ acceptor *Acceptor }
 func (w waiter) Wake() { w.acceptor.wake() }
 
 // awaitAdmission waits until the budget has capacity for a connection. It returns net.ErrClosed after Close.
-//
-// Without event loops, the acceptor may already hold one accepted connection while it waits.
 func (a *Acceptor) awaitAdmission() (budget.Admission, error) {
 	b := a.relay.budget
 	for {
-		if admission := b.Admit(budget.Clients(a.clients.Load()), waiter{a}); admission != budget.Wait {
+		if admission := b.Admit(budget.Clients(a.clientKind.Load()), waiter{a}); admission != budget.Wait {
 			return admission, nil
 		}
-		if err := a.park(); err != nil {
+		if err := a.waitForWake(); err != nil {
 			b.Forget(waiter{a})
 			return budget.Wait, err
 		}
@@ -46,8 +44,8 @@ func (a *Acceptor) awaitAdmission() (budget.Admission, error) {
 // chargeAccepted charges the budget for a connection that was admitted.
 func (a *Acceptor) chargeAccepted(admission budget.Admission) {
 	if admission == budget.OnlyToAnswer {
-		a.relay.budget.Answering()
+		a.relay.budget.Answering() // counts a connection that only gets a refusal
 		return
 	}
-	a.relay.budget.Accepted(budget.Clients(a.clients.Load()))
+	a.relay.budget.Accepted(budget.Clients(a.clientKind.Load()))
 }

@@ -73,8 +73,8 @@ func BenchmarkShow(b *testing.B) {
 			var f Follower = new(mqtt.Follower)
 			b.ReportAllocs()
 			for b.Loop() {
-				showFollower(f, nil, client, message)
-				showFollower(f, nil, upstream, message)
+				followBytes(f, nil, client, message)
+				followBytes(f, nil, upstream, message)
 			}
 		})
 		b.Run(fmt.Sprint(size, " guarded"), func(b *testing.B) {
@@ -83,8 +83,8 @@ func BenchmarkShow(b *testing.B) {
 			guard := panics.NewGuard(slog.Default())
 			b.ReportAllocs()
 			for b.Loop() {
-				guard.Run(followerActivity, func() { showFollower(f, nil, client, message) })
-				guard.Run(followerActivity, func() { showFollower(f, nil, upstream, message) })
+				guard.Run(followerActivity, func() { followBytes(f, nil, client, message) })
+				guard.Run(followerActivity, func() { followBytes(f, nil, upstream, message) })
 			}
 		})
 	}

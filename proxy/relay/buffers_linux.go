@@ -28,7 +28,7 @@ func (s *scratch) take(n int) []byte {
 // decrypt returns the payload of the TLS records that b completes. The result is valid until the next call. An incomplete record is kept,
 // and charged to the memory budget.
 func (l *loop) decrypt(t *tlsSide, b []byte) ([]byte, error) {
-	plain, err := t.records.Open(l.plain.take(t.records.Buffered() + len(b))[:0], b, &l.work)
-	l.charge(&t.charged, t.records.Buffered())
+	plain, err := t.records.Open(l.plain.take(t.records.Buffered() + len(b))[:0], b, &l.tlsBuffers)
+	l.setCharge(&t.charged, t.records.Buffered())
 	return plain, err
 }

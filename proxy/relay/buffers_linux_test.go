@@ -4,7 +4,7 @@ import "testing"
 
 func (m *rigged) bufferSize() (sum int) {
 	for _, l := range m.Relay.loops {
-		sum += cap(l.in) + cap(l.plain) + cap(l.staged)
+		sum += cap(l.readBuffer) + cap(l.plain) + cap(l.encrypted)
 	}
 	return sum
 }

@@ -8,9 +8,9 @@ import "time"
 // and garbage-collecting them is a tenth of the CPU time. So they are kept while memory is plentiful, and released early otherwise.
 
 const (
-	// keepCiphersLong covers a keepalive of two minutes. A device that sends more rarely costs little CPU time anyway.
-	keepCiphersLong  = int64(150 * time.Second / tick)
-	keepCiphersShort = int64(4 * time.Second / tick)
+	// longCipherLifetime covers a keepalive of two minutes. A device that sends more rarely costs little CPU time anyway.
+	longCipherLifetime  = int64(150 * time.Second / tick)
+	shortCipherLifetime = int64(4 * time.Second / tick)
 
 	// cipherMemory is the memory for the ciphers of a pair that has TLS on both sides.
 	cipherMemory = 4 << 10
@@ -22,9 +22,9 @@ const (
 // budget's measurements include new ciphers only after the next garbage collection.
 func (r *Relay) cipherLifetime() int64 {
 	if r.budget.CanSpare(r.livePairs.Load() * cipherMemory) {
-		return keepCiphersLong
+		return longCipherLifetime
 	}
-	return keepCiphersShort
+	return shortCipherLifetime
 }
 
 // releaseCiphers releases the ciphers if the pair has been silent for at least lifetime ticks.

@@ -24,44 +24,46 @@ func (noDataError) Error() string   { return "relay: no data yet" }
 func (noDataError) Timeout() bool   { return true }
 func (noDataError) Temporary() bool { return true }
 
-// Conn is a TCP connection that a [Relay] can carry, alone or under TLS. It is an ordinary blocking [net.Conn] for its setup, which is the
-// function given to [Relay.Go]. After [Relay.Add], only the relay may use it.
+// Conn is a TCP connection that a [Relay] can carry, alone or under TLS. It is an ordinary blocking [net.Conn] during its setup,
+// the work that [Relay.Go] starts. After [Relay.Add], only the relay may use it.
 //
-// A Conn has two modes. If the field tcp is nil, it belongs to one of the relay's event loops, and uses the field socket. Otherwise it
-// wraps tcp, and waits in Go's netpoller.
+// Its socket belongs either to one of the relay's event loops or to Go's netpoller, and can move between the two; see [Conn.inLoop].
 type Conn struct {
-	unread    []byte      // received but not yet consumed
-	handshake *transcript // set during a TLS handshake, and until package record takes over from crypto/tls
+	unread      []byte       // received but not yet consumed
+	tlsObserver *tlsObserver // set during a TLS handshake, and until package record takes over from crypto/tls
 
-	socket         socket
-	ticket         *delayedTicket // See DelayTicket.
-	maxPayload     uint16         // See LimitRecords.
-	stdRecords     bool           // See UseStdRecords.
-	readsSinceWait uint8          // The reads since the connection last waited in the netpoller.
+	socket           socket         // used in an event loop
+	ticket           *delayedTicket // a TLS session ticket; see DelayTicket
+	maxRecordPayload uint16         // see LimitRecords
+	keepStdTLS       bool           // see UseStdRecords
+	readsSinceWait   uint8          // reads since the last wait in the netpoller
 
-	// For a connection of Go's netpoller, which may be passed to a loop:
-	tcp     *net.TCPConn
-	raw     syscall.RawConn
-	ctx     context.Context // cancelled by Abort; that also closes the connections from c.Dial
-	cancel  context.CancelFunc
-	woken   chan struct{} // capacity 1
-	waits   *Waits        // the setup's waiting times; nil without a setup
-	dialled bool          // this is an outgoing connection, from Conn.Dial
+	// Used in Go's netpoller:
+	tcp       *net.TCPConn
+	raw       syscall.RawConn
+	ctx       context.Context // cancelled by Abort; that also closes the connections from c.Dial
+	cancel    context.CancelFunc
+	woken     chan struct{} // Wake signals Park; capacity 1
+	waitTimes *Waits        // nil without a setup
+	outgoing  bool          // it comes from Conn.Dial
 
 	resetting sync.Mutex // held during a Reset of tcp
 
-	committed atomic.Bool   // see Commit
-	received  atomic.Uint32 // see Received
+	noResetOnAbort atomic.Bool   // see Commit
+	received       atomic.Uint32 // bytes read during the setup
 
-	independent bool // see Independent
+	independent bool // Independent has made it an ordinary net.Conn, for example for net/http
 	admission   budget.Admission
 
 	// From Add on:
-	relayed  bool      // reads no longer touch the socket; the relay puts what it receives into unread
-	readErr  error     // if set, reads return it instead of errNoData
-	portable *receiver // only in the portable implementation
-	staged   *[]byte   // buffer of the loop that collects what crypto/tls writes
+	relayed    bool      // reads no longer touch the socket; the relay puts what it receives into unread
+	readErr    error     // if set, reads return it instead of errNoData
+	receiver   *receiver // only if the relay has no event loops
+	loopOutput *[]byte   // buffer of the loop that collects what crypto/tls writes
 }
+
+// inLoop reports whether the socket belongs to an event loop, and not to Go's netpoller.
+func (c *Conn) inLoop() bool { return c.tcp == nil }
 
 // NewConn wraps tcp. The bytes of unread, if any, were received already and are read first. The Conn owns the slice.
 func NewConn(tcp *net.TCPConn, unread []byte) (*Conn, error) {
@@ -77,7 +79,7 @@ func NewConn(tcp *net.TCPConn, unread []byte) (*Conn, error) {
 // Abort makes all current and later operations fail, both on c and on the connections that c.Dial has opened. Any goroutine may call it,
 // but not after c was given to [Relay.Add].
 func (c *Conn) Abort() {
-	if c.tcp == nil {
+	if c.inLoop() {
 		c.socket.loop.post(message{conn: c, abort: true})
 		return
 	}
@@ -85,7 +87,7 @@ func (c *Conn) Abort() {
 	c.tcp.Close()
 }
 
-// Unread makes b the next bytes to be read, before others that were unread already. The Conn owns the slice.
+// Unread makes b the next bytes to be read, even before those of an earlier Unread. The Conn owns the slice.
 func (c *Conn) Unread(b []byte) {
 	if len(c.unread) > 0 {
 		b = append(b, c.unread...)
@@ -96,7 +98,7 @@ func (c *Conn) Unread(b []byte) {
 // ExpectMore sends any delayed TCP ACK now, unless more bytes have already arrived. Read does the same before it waits, so only a setup
 // that leaves the next read to the relay needs ExpectMore. It has no effect outside an event loop.
 func (c *Conn) ExpectMore() {
-	if c.tcp == nil && len(c.unread) == 0 {
+	if c.inLoop() && len(c.unread) == 0 {
 		c.socket.acknowledge()
 	}
 }
@@ -104,7 +106,7 @@ func (c *Conn) ExpectMore() {
 // PeerClosed reports whether the peer has closed or reset the connection, even if there are unread bytes before the
 // end. It is always false on systems that cannot tell without reading.
 func (c *Conn) PeerClosed() bool {
-	if c.tcp == nil {
+	if c.inLoop() {
 		return peerClosed(c.socket.fd)
 	}
 	gone := false
@@ -114,7 +116,7 @@ func (c *Conn) PeerClosed() bool {
 
 // SetOptions calls [TCP.Apply] for the socket.
 func (c *Conn) SetOptions(t TCP) {
-	if c.tcp == nil {
+	if c.inLoop() {
 		t.Apply(c.socket.fd)
 		return
 	}
@@ -132,7 +134,7 @@ func (c *Conn) noteReceived(n int) {
 
 // Peer is the remote address.
 func (c *Conn) Peer() netip.AddrPort {
-	if c.tcp == nil || c.socket.peer.IsValid() { // for a connection that has left its loop, getpeername fails after a reset
+	if c.inLoop() || c.socket.peer.IsValid() { // for a connection that has left its loop, getpeername fails after a reset
 		return c.socket.peer
 	}
 	return c.tcp.RemoteAddr().(*net.TCPAddr).AddrPort()
@@ -140,14 +142,14 @@ func (c *Conn) Peer() netip.AddrPort {
 
 // Local is the local address.
 func (c *Conn) Local() netip.AddrPort {
-	if c.tcp == nil {
+	if c.inLoop() {
 		return c.socket.local()
 	}
 	return c.tcp.LocalAddr().(*net.TCPAddr).AddrPort()
 }
 
 func (c *Conn) Read(p []byte) (int, error) {
-	if c.handshake != nil && (!c.relayed || len(c.unread) > 0) {
+	if c.tlsObserver != nil && (!c.relayed || len(c.unread) > 0) {
 		return c.readRecord(p)
 	}
 	if len(c.unread) > 0 {
@@ -168,10 +170,10 @@ func (c *Conn) Read(p []byte) (int, error) {
 // readChunk waits for the next bytes from the socket, which are valid until c is used again. In a loop it needs no buffer of its own.
 func (c *Conn) readChunk() (b []byte, err error) {
 	defer func() { c.noteReceived(len(b)) }()
-	if c.tcp == nil {
+	if c.inLoop() {
 		return c.socket.readChunk()
 	}
-	defer c.waitedSince(time.Now())
+	defer c.addWaitSince(time.Now())
 	buf := make([]byte, 4<<10)
 	n, err := c.tcp.Read(buf)
 	return buf[:n], err
@@ -179,18 +181,18 @@ func (c *Conn) readChunk() (b []byte, err error) {
 
 func (c *Conn) receive(p []byte) (n int, err error) {
 	defer func() { c.noteReceived(n) }()
-	if c.tcp == nil {
+	if c.inLoop() {
 		return c.socket.read(p)
 	}
-	defer c.waitedSince(time.Now())
+	defer c.addWaitSince(time.Now())
 	return c.readPolled(p)
 }
 
 func (c *Conn) Write(p []byte) (int, error) {
-	if c.handshake != nil {
-		c.handshake.wrote(p)
-		if divided := c.handshake.divide(p); len(divided) != len(p) {
-			if _, err := c.write(divided); err != nil {
+	if c.tlsObserver != nil {
+		c.tlsObserver.wrote(p)
+		if fragments := c.tlsObserver.fragment(p); len(fragments) != len(p) { // The client needs smaller TLS records.
+			if _, err := c.write(fragments); err != nil {
 				return 0, err
 			}
 			return len(p), nil
@@ -201,26 +203,26 @@ func (c *Conn) Write(p []byte) (int, error) {
 
 func (c *Conn) write(p []byte) (int, error) {
 	switch {
-	case c.staged != nil:
-		*c.staged = append(*c.staged, p...)
+	case c.loopOutput != nil:
+		*c.loopOutput = append(*c.loopOutput, p...)
 		return len(p), nil
-	case c.tcp == nil:
+	case c.inLoop():
 		return c.socket.write(c.ticket.filter(p))
-	case c.portable != nil:
+	case c.receiver != nil:
 		return c.writeOrTry(p)
 	}
 	return c.writePolled(p)
 }
 
 func (c *Conn) Close() error {
-	if c.tcp == nil {
+	if c.inLoop() {
 		return c.socket.close()
 	}
 	return c.tcp.Close()
 }
 
 func (c *Conn) CloseWrite() error {
-	if c.tcp == nil {
+	if c.inLoop() {
 		return c.socket.closeWrite()
 	}
 	return c.tcp.CloseWrite()
@@ -238,32 +240,32 @@ func (c *Conn) SetDeadline(t time.Time) error {
 }
 
 func (c *Conn) SetReadDeadline(t time.Time) error {
-	if c.tcp == nil {
+	if c.inLoop() {
 		c.socket.readDeadline = c.socket.deadlineTick(t)
 		return nil
 	}
 	if soon := time.Now().Add(time.Millisecond); !t.IsZero() && t.Before(soon) && !c.independent {
-		t = soon // With an expired deadline, a net.Conn would not even read what has arrived.
+		t = soon // An expired deadline would fail the read even if bytes have arrived. Only users of Independent expect that.
 	}
 	return c.tcp.SetReadDeadline(t)
 }
 
 func (c *Conn) SetWriteDeadline(t time.Time) error {
 	switch {
-	case c.staged != nil:
-		return nil // crypto/tls sets one for its close_notify; staging never blocks
-	case c.tcp == nil:
+	case c.loopOutput != nil:
+		return nil // crypto/tls sets one for its close_notify; loopOutput never blocks
+	case c.inLoop():
 		c.socket.writeDeadline = c.socket.deadlineTick(t)
 		return nil
 	}
 	return c.tcp.SetWriteDeadline(t)
 }
 
-// connLayers is one connection of a pair or a stream, split into its layers. With TLS, one of std and switched is set.
+// connLayers is one connection of a pair or a stream, split into its layers. With TLS, either stdTLS or ownTLS is set.
 type connLayers struct {
-	conn     *Conn
-	std      *StdTLS // if crypto/tls handles the records
-	switched *TLS    // if package record handles them; only with loops
+	conn   *Conn
+	stdTLS *StdTLS // if crypto/tls handles the records
+	ownTLS *TLS    // if mqedge's own package record has replaced crypto/tls; only with event loops
 }
 
 func unwrapConn(c net.Conn) (connLayers, bool) {
@@ -271,12 +273,12 @@ func unwrapConn(c net.Conn) (connLayers, bool) {
 	case *Conn:
 		return connLayers{conn: c}, true
 	case *TLS:
-		return connLayers{conn: c.Conn, switched: c}, true
+		return connLayers{conn: c.Conn, ownTLS: c}, true
 	case *tls.Conn:
 		return unwrapConn(&StdTLS{Conn: c, limit: record.MaxPayload})
 	case *StdTLS:
 		if inner, ok := c.NetConn().(*Conn); ok {
-			return connLayers{conn: inner, std: c}, true
+			return connLayers{conn: inner, stdTLS: c}, true
 		}
 	}
 	return connLayers{}, false

@@ -23,22 +23,22 @@ type coroutine struct {
 	yield func(struct{}) bool
 	stop  func()
 
-	conn          *Conn // the connection that it sets up
-	run           func()
-	handshakeTurn *handshakeQueue // the queue whose permit for a TLS handshake it holds until it next yields, or nil
+	conn      *Conn // the connection that it sets up
+	run       func()
+	hasTurnIn *handshakeQueue // set while it has that queue's turn for a TLS handshake, until it next yields
 
-	onWheel     timer[*coroutine]
-	deadline    int64 // tick (100 ms) at which the current wait times out; 0 for never
-	idleSince   int64 // tick at which its last setup ended
-	queued      bool  // in loop.runnable
-	aborted     bool
-	outsideDone bool // the goroutine of runOutside has ended
+	timerEntry    timer[*coroutine]
+	deadline      int64 // tick (100 ms) at which the current wait times out; 0 for never
+	idleSince     int64 // tick at which its last setup ended
+	queued        bool  // in loop.runnable
+	aborted       bool
+	goroutineDone bool // see runInGoroutine
 
 	received   int64 // bytes read from conn
 	discarding bool  // input is dropped now, and so not charged to the budget
 
-	waits   Waits
-	readyAt time.Time // when it last became runnable
+	waitTimes Waits
+	readyAt   time.Time // when it last became runnable
 }
 
 const (
@@ -47,13 +47,14 @@ const (
 	minCoroutineShare = 100 * time.Microsecond
 	maxCoroutineShare = 2 * time.Millisecond
 	// maxIdleCoroutines is how many coroutines a loop keeps for reuse.
-	maxIdleCoroutines = 64
+	maxIdleCoroutines  = 64
+	idleCoroutineTicks = idleWakeTicks
 )
 
-// abortSetup ends the waits of c's coroutine.
+// abortSetup ends the waits of c's setup. A setup that is still queued for its TLS handshake may have no coroutine yet.
 func (l *loop) abortSetup(c *Conn) {
 	c.socket.aborted = true
-	if w := c.socket.waiting; w != nil {
+	if w := c.socket.queuedHandshake; w != nil {
 		w.resume()
 	}
 	if co := c.socket.coroutine; co != nil {
@@ -62,10 +63,10 @@ func (l *loop) abortSetup(c *Conn) {
 	}
 }
 
-// outsideDone resumes the coroutine of c after runOutside.
-func (l *loop) outsideDone(c *Conn) {
+// goroutineDone resumes the coroutine of c after runInGoroutine.
+func (l *loop) goroutineDone(c *Conn) {
 	co := c.socket.coroutine
-	co.outsideDone = true
+	co.goroutineDone = true
 	co.makeRunnable()
 }
 
@@ -78,7 +79,7 @@ func (l *loop) startCoroutine(c *Conn, f func()) {
 		co = &coroutine{loop: l}
 		co.next, co.stop = iter.Pull(co.body)
 	}
-	co.conn, co.run, co.aborted, co.waits = c, f, c.socket.aborted, Waits{}
+	co.conn, co.run, co.aborted, co.waitTimes = c, f, c.socket.aborted, Waits{}
 	c.socket.coroutine = co
 	l.coroutines++
 	co.makeRunnable()
@@ -132,6 +133,8 @@ func (co *coroutine) chargeReceived(n int) bool {
 	return true
 }
 
+func (co *coroutine) hasSetup() bool { return co.run != nil }
+
 func (co *coroutine) makeRunnable() {
 	if !co.queued {
 		co.queued, co.readyAt = true, co.loop.wokeAt
@@ -163,9 +166,9 @@ func (l *loop) runCoroutines() {
 	}
 }
 
-// stopUnusedCoroutines ends the coroutines that have been idle for idleWakeTicks. It is called once a tick.
+// stopUnusedCoroutines is called once a tick.
 func (l *loop) stopUnusedCoroutines() {
-	for len(l.idleCoroutines) > 0 && l.now-l.idleCoroutines[0].idleSince >= idleWakeTicks {
+	for len(l.idleCoroutines) > 0 && l.now-l.idleCoroutines[0].idleSince >= idleCoroutineTicks {
 		l.stopOldestIdle()
 	}
 }
@@ -175,9 +178,9 @@ func (l *loop) stopOldestIdle() {
 	l.idleCoroutines = slices.Delete(l.idleCoroutines, 0, 1)
 }
 
-func (co *coroutine) timer() *timer[*coroutine] { return &co.onWheel }
+func (co *coroutine) timer() *timer[*coroutine] { return &co.timerEntry }
 
-// check implements timed.
+// check is the timer wheel's callback.
 func (co *coroutine) check(now int64) (nextCheck int64) {
 	if co.deadline != 0 && now >= co.deadline {
 		co.makeRunnable()
@@ -186,7 +189,7 @@ func (co *coroutine) check(now int64) (nextCheck int64) {
 	return co.deadline
 }
 
-// wait yields until anything resumes the coroutine, so the caller has to check its own condition. deadline is a tick, or 0 for none.
+// wait yields until anything resumes the coroutine, so the caller has to check its own condition. deadline is a tick or noDeadline.
 func (co *coroutine) wait(deadline int64) error {
 	if err := co.abortOrTimeout(deadline); err != nil {
 		return err
@@ -199,14 +202,14 @@ func (co *coroutine) wait(deadline int64) error {
 	return co.abortOrTimeout(deadline)
 }
 
-// waitedFor adds a wait for s to co.waits. It leaves out the time in which the coroutine was runnable, because the peer did not cause that.
-func (co *coroutine) waitedFor(s *socket, began time.Time) {
+// addWaitSince counts a wait for s. It leaves out the time in which the coroutine was runnable, because the peer did not cause that.
+func (co *coroutine) addWaitSince(s *socket, began time.Time) {
 	d := max(co.readyAt.Sub(began), 0)
 	if s == &co.conn.socket {
-		co.waits.Peer += d
+		co.waitTimes.Peer += d
 		return
 	}
-	co.waits.Dialled += d
+	co.waitTimes.Dialled += d
 }
 
 func (co *coroutine) abortOrTimeout(deadline int64) error {
@@ -219,21 +222,21 @@ func (co *coroutine) abortOrTimeout(deadline int64) error {
 	return nil
 }
 
-// runOutside runs f in a goroutine, because it would block the loop, and waits for it. f must end soon after its
+// runInGoroutine runs f in a goroutine, because it would block the loop, and waits for it. f must end soon after its
 // context does.
-func (co *coroutine) runOutside(f func(context.Context)) {
+func (co *coroutine) runInGoroutine(f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	l, c := co.loop, co.conn
-	co.outsideDone = false
+	co.goroutineDone = false
 	go func() {
 		f(ctx)
-		l.post(message{conn: c, outsideDone: true})
+		l.post(message{conn: c, goroutineDone: true})
 	}()
-	for !co.outsideDone {
-		if co.wait(0) != nil {
+	for !co.goroutineDone {
+		if co.wait(noDeadline) != nil {
 			cancel() // The setup is aborted, so wait returns at once from now on. Yield directly until f has ended.
-			if !co.outsideDone {
+			if !co.goroutineDone {
 				co.yield(struct{}{})
 			}
 		}

@@ -219,7 +219,7 @@ func TestAConnectionKnowsItsAddresses(t *testing.T) {
 	stopped()
 }
 
-func TestAbortAtTheEndOfRunOutsideDoesNotWaitAgain(t *testing.T) {
+func TestAbortAtTheEndOfRunInGoroutineDoesNotWaitAgain(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
@@ -230,7 +230,7 @@ func TestAbortAtTheEndOfRunOutsideDoesNotWaitAgain(t *testing.T) {
 	l.setups.Add(1)
 	proceed := make(chan struct{})
 	l.startCoroutine(c, func() {
-		c.socket.coroutine.runOutside(func(context.Context) { <-proceed })
+		c.socket.coroutine.runInGoroutine(func(context.Context) { <-proceed })
 		close(ended)
 	})
 	l.runCoroutines() // it waits for its helper

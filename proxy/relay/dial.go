@@ -15,7 +15,7 @@ func Dial(ctx context.Context, to netip.AddrPort, o DialOptions) (*Conn, error) 
 	if dialer := o.dialer(); o.Watch == nil {
 		tcp, err = dialer.DialContext(ctx, "tcp", to.String())
 	} else {
-		tcp, err = dialWatched(ctx, dialer, to.String(), o.Watch)
+		tcp, err = dialWatched(ctx, dialer, to.String(), o.Watch) // o.Watch can give up early if the SYN gets no answer.
 	}
 	if err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func Dial(ctx context.Context, to netip.AddrPort, o DialOptions) (*Conn, error) 
 
 // Dial connects to an address on behalf of the client c. Call it from c's setup. Aborting c cancels the dial.
 func (c *Conn) Dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
-	if c.tcp == nil && to.Addr().Zone() == "" { // finding the interface of a zone would block the loop
+	if c.inLoop() && to.Addr().Zone() == "" { // finding the interface of a zone would block the loop
 		return c.socket.dial(to, o)
 	}
 	return c.DialWith(func(ctx context.Context) (*Conn, error) { return Dial(ctx, to, o) })
@@ -38,20 +38,20 @@ func (c *Conn) Dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
 // DialWith is like [Conn.Dial], but connects by calling dial, which may block, for example to resolve a name. dial must get its connection
 // from [Dial], and return soon after its context ends.
 func (c *Conn) DialWith(dial func(context.Context) (*Conn, error)) (*Conn, error) {
-	if c.tcp == nil {
-		return c.socket.dialOutside(dial)
+	if c.inLoop() {
+		return c.socket.dialInGoroutine(dial)
 	}
 	began := time.Now()
 	d, err := dial(c.ctx)
-	if c.waits != nil {
-		c.waits.Dialled += time.Since(began)
+	if c.waitTimes != nil {
+		c.waitTimes.Dialled += time.Since(began)
 	}
 	if err != nil {
 		return nil, err
 	}
-	d.waits, d.dialled = c.waits, true
+	d.waitTimes, d.outgoing = c.waitTimes, true
 	context.AfterFunc(c.ctx, func() {
-		if d.committed.Load() {
+		if d.noResetOnAbort.Load() {
 			d.Close()
 			return
 		}
@@ -62,12 +62,12 @@ func (c *Conn) DialWith(dial func(context.Context) (*Conn, error)) (*Conn, error
 
 // Commit decides what happens to c, a connection from [Conn.Dial], if its client is aborted. Before Commit, c may be reset. After Commit,
 // the abort does not reset c, so that the bytes written to it are delivered.
-func (c *Conn) Commit() { c.committed.Store(true) }
+func (c *Conn) Commit() { c.noResetOnAbort.Store(true) }
 
 // Reset closes the connection with RST. Unsent bytes are dropped, and the peer's socket fails at once, even if the peer has not accepted
 // it yet. Outside an event loop, Reset may be called concurrently, and each call returns only when the socket is closed.
 func (c *Conn) Reset() error {
-	if c.tcp == nil {
+	if c.inLoop() {
 		return c.socket.reset()
 	}
 	// A second Close of a [net.TCPConn] returns at once, although the first may not have closed the descriptor yet.

@@ -6,42 +6,43 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// divider fragments the TLS handshake that mqedge sends as a server, for a client that has asked for small records (max_fragment_length or
-// record_size_limit). crypto/tls ignores those extensions, and makes records as large as the messages.
-type divider struct {
+// A client can ask for small TLS records (max_fragment_length or record_size_limit), but crypto/tls ignores those extensions. This file
+// therefore fragments the handshake that mqedge sends as a server.
+
+type fragmentState struct {
 	maxSize        int           // the record size that the client asked for; 0 before the first write
 	records        *record.State // re-encrypts the handshake records of TLS 1.3; nil until needed
 	cipherSpecSent bool
 	done           bool // all further records pass unchanged
 }
 
-// divide returns the records to send instead of b, the complete records that crypto/tls has written.
-func (t *transcript) divide(b []byte) []byte {
-	d := &t.divider
+// fragment returns the records to send instead of b, the complete records that crypto/tls has written.
+func (t *tlsObserver) fragment(b []byte) []byte {
+	d := &t.fragments
 	if d.maxSize == 0 {
 		d.maxSize = record.MaxPayload
-		if t.received.acceptsFragments() {
-			d.maxSize = t.received.askedSize() // As a TLS client, mqedge has received nothing yet, and gets the maximum.
+		if t.receivedHello.acceptsFragments() {
+			d.maxSize = t.receivedHello.askedSize() // the maximum if no hello has arrived
 		}
 		d.done = d.maxSize == record.MaxPayload
 	}
-	if t.pendingSwitch != nil || d.done {
+	if handshakeOver := t.pendingSwitch != nil; handshakeOver || d.done {
 		return b
 	}
 	var out []byte
 	for len(b) >= record.HeaderLen && !d.done {
 		n := min(len(b), record.HeaderLen+record.BodyLen(b))
-		out = t.divideRecord(out, b[:n])
+		out = t.fragmentRecord(out, b[:n])
 		b = b[n:]
 	}
 	return append(out, b...)
 }
 
-func (t *transcript) divideRecord(out, b []byte) []byte {
-	d := &t.divider
+func (t *tlsObserver) fragmentRecord(out, b []byte) []byte {
+	d := &t.fragments
 	switch typ := b[0]; {
 	case typ == typeHandshake && !d.cipherSpecSent: // in clear text
-		for piece := range slices.Chunk(b[len(t.header):], d.maxSize) {
+		for piece := range slices.Chunk(b[record.HeaderLen:], d.maxSize) {
 			out = append(out, typ, b[1], b[2], byte(len(piece)>>8), byte(len(piece)))
 			out = append(out, piece...)
 		}
@@ -50,7 +51,7 @@ func (t *transcript) divideRecord(out, b []byte) []byte {
 		d.cipherSpecSent = true
 	case typ == typeApplicationData:
 		if d.records == nil {
-			d.records = t.secrets.handshakeRecords(t.sent.suite())
+			d.records = t.secrets.handshakeRecords(t.sentHello.suite())
 		}
 		if d.records != nil {
 			d.records.LimitPayload(d.maxSize - 1) // the encrypted content type byte counts towards the limit

@@ -8,11 +8,13 @@ import "golang.org/x/sys/unix"
 // fork and exec, as in an upgrade. Removing each socket explicitly would cost a system call. Instead, an event carries the generation of
 // its socket, and the loop ignores it if another socket has taken the slot since.
 //
-// Each slot has a counter for each kind of socket: client, upstream and streamEvent. One counter would not do, because a client keeps its
-// slot while it tries one endpoint after another.
-type generations [][streamEvent + 1]uint16
+// Each slot has a counter for each kind of socket: a client's, an endpoint's, and a [Stream]'s. One counter would not do, because a client
+// keeps its slot while it tries one endpoint after another.
+type generations [][socketKinds]uint16
 
-// The Pad field of a unix.EpollEvent has the kind in its lowest bits, and the generation above them.
+const socketKinds = streamEvent + 1
+
+// In a unix.EpollEvent, Fd holds the slot. Pad has the kind in its lowest bits, and the generation above them.
 const (
 	kindBits = 2
 	kindMask = 1<<kindBits - 1

@@ -34,40 +34,40 @@ const followerActivity = "following or translating the packets of a connection"
 type gracefulClose struct {
 	final        []byte
 	deadline     int64 // the tick (100 ms) at which the current phase ends
-	boundaryOnly bool  // the second phase has begun
+	qos2WaitOver bool  // the second phase has begun
 }
 
 func (r *Relay) newGracefulClose(final []byte, maxWait time.Duration, now int64) *gracefulClose {
 	g := &gracefulClose{final: final}
 	if maxWait <= 0 {
-		g.stopWaiting(now, r.grace.abort)
+		g.endQoS2Wait(now, r.grace.abort)
 		return g
 	}
 	g.deadline = now + timeoutTicks(min(maxWait, math.MaxInt64-tick))
 	return g
 }
 
-// stopWaiting ends the wait for QoS 2 exchanges, and limits the wait for the packet boundary to grace.
-func (g *gracefulClose) stopWaiting(now int64, grace time.Duration) {
-	g.boundaryOnly = true
+// endQoS2Wait ends the wait for QoS 2 exchanges, and limits the wait for the packet boundary to grace.
+func (g *gracefulClose) endQoS2Wait(now int64, grace time.Duration) {
+	g.qos2WaitOver = true
 	g.deadline = now + timeoutTicks(grace)
 }
 
 // shorten merges a repeated request into g, if that request ends the wait sooner.
 func (g *gracefulClose) shorten(later *gracefulClose) {
-	if later.boundaryOnly && !g.boundaryOnly || later.deadline < g.deadline {
-		g.boundaryOnly, g.deadline = g.boundaryOnly || later.boundaryOnly, later.deadline
+	if later.qos2WaitOver && !g.qos2WaitOver || later.deadline < g.deadline {
+		g.qos2WaitOver, g.deadline = g.qos2WaitOver || later.qos2WaitOver, later.deadline
 	}
 }
 
 // due reports whether the client's stream can be ended now.
 func (g *gracefulClose) due(f Follower) bool {
-	return f.AtServerBoundary() && (g.boundaryOnly || !f.QoS2Open())
+	return f.AtServerBoundary() && (g.qos2WaitOver || !f.QoS2Open())
 }
 
-// showFollower shows f the bytes b from one side, and returns f's results. passed is the part of b to forward. It is all of b, unless the
+// followBytes shows f the bytes b from one side, and returns f's results. passed is the part of b to forward. It is all of b, unless the
 // graceful close g becomes due within b. g may be nil.
-func showFollower(f Follower, g *gracefulClose, side int, b []byte) (passed []byte, messages int, ok bool) {
+func followBytes(f Follower, g *gracefulClose, side int, b []byte) (passed []byte, messages int, ok bool) {
 	switch {
 	case side == client:
 		messages, ok = f.FromClient(b)

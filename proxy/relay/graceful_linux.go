@@ -18,7 +18,9 @@ func (p *loopPair) CloseGracefully(why Reason, final []byte, maxWait time.Durati
 	}
 	p.setReason(why, nil)
 	l := p.loop.Load()
-	l.post(message{pair: p, close: true, graceful: l.relay.newGracefulClose(final, maxWait, l.relay.tickAt(time.Now()))})
+	nowTick := l.relay.tickAt(time.Now())
+	g := l.relay.newGracefulClose(final, maxWait, nowTick)
+	l.post(message{pair: p, close: true, graceful: g})
 }
 
 // startGraceful closes the pair now if it can, and otherwise at the first moment that it can.
@@ -41,8 +43,8 @@ func (p *loopPair) setGraceful(g *gracefulClose) {
 	p.pendingClose = g
 }
 
-// withRecover runs f, a call into the follower or the rewriter. If f panics, the pair is stopped, and neither is used again. The sockets
-// stay open until [loopPair.finish], because the caller still uses the pair.
+// withRecover runs f, a call into the follower or into a [Rewriter], which edits the relayed bytes. If f panics, the pair is stopped, and
+// neither is used again. The sockets stay open, because the caller still uses the pair.
 func (p *loopPair) withRecover(f func()) {
 	if p.owner().relay.options.Guard.Run(followerActivity, f) {
 		return
@@ -52,21 +54,21 @@ func (p *loopPair) withRecover(f func()) {
 	p.stop()
 }
 
-// showFollower passes b, which side i (client or upstream) has sent, to the follower. It returns the part of b to forward.
-func (p *loopPair) showFollower(i int, b []byte) (passed []byte) {
+// feedFollower passes b, which side i (client or upstream) has sent, to the follower. It returns the part of b to forward.
+func (p *loopPair) feedFollower(i int, b []byte) (passed []byte) {
 	if p.unfollowed[i] {
 		return b
 	}
 	var messages int
 	var followed bool
-	p.withRecover(func() { passed, messages, followed = showFollower(p.follow, p.pendingClose, i, b) })
+	p.withRecover(func() { passed, messages, followed = followBytes(p.follow, p.pendingClose, i, b) })
 	p.unfollowed[i] = !followed
-	p.options.counters.addMessages(partOf(p.owner().index), i, messages)
+	p.options.counters.addMessages(counterShard(p.owner().index), i, messages)
 	return passed
 }
 
-// skipFollower tells the follower that it has missed n bytes from side i, because splice(2) has forwarded them.
-func (p *loopPair) skipFollower(i, n int) {
+// reportSkipped tells the follower that it has missed n bytes from side i, because splice(2) has forwarded them.
+func (p *loopPair) reportSkipped(i, n int) {
 	switch {
 	case p.follow == nil || p.unfollowed[i]:
 	case i == client:
@@ -85,32 +87,34 @@ func (p *loopPair) isDue(g *gracefulClose) (due bool) {
 // tryClose sends the final packet and ends the client's stream, if the follower allows that now. The sockets stay open.
 func (p *loopPair) tryClose() {
 	g, s := p.pendingClose, &p.sides[client]
-	g.boundaryOnly = g.boundaryOnly || p.sides[upstream].readEnded // without the endpoint, no QoS 2 exchange can finish
+	g.qos2WaitOver = g.qos2WaitOver || p.sides[upstream].readEnded // without the endpoint, no QoS 2 exchange can finish
 	switch b := s.backlog; {
 	case s.writeEnded || s.closeNotifySent:
 		p.stop() // nothing can be sent any more
 	case b != nil && b.pipe != nil && b.pipe.n > 0: // Wait, because final would overtake the spliced bytes in the pipe.
 	case p.isDue(g):
 		if b != nil && b.pipe != nil {
-			p.endSplice(upstream)
+			p.endSpliceFrom(upstream)
 		}
 		if last := p.rewriteFinal(g.final); len(last) > 0 {
 			p.deliver(s, last)
 		}
-		p.endForwarding(p.owner().relay.grace.afterFinal(p.sides[upstream].blocked()))
+		endpointHasBacklog := p.sides[upstream].blocked()
+		timeToClose := p.owner().relay.grace.afterFinal(endpointHasBacklog)
+		p.endForwarding(timeToClose)
 	case p.sides[upstream].readEnded:
 		p.stop() // The endpoint has ended within a packet, so no boundary will come.
 	}
 }
 
-// checkDeadline handles the deadline of a graceful close. The first deadline ends the wait for QoS 2 exchanges, and the second aborts.
-func (p *loopPair) checkDeadline() {
+// handleGracefulDeadline ends the wait for QoS 2 exchanges, or aborts the pair if that wait is over already.
+func (p *loopPair) handleGracefulDeadline() {
 	g := p.pendingClose
-	if g.boundaryOnly {
+	if g.qos2WaitOver {
 		p.abort()
 		return
 	}
-	g.stopWaiting(p.owner().now, p.owner().relay.grace.abort)
+	g.endQoS2Wait(p.owner().now, p.owner().relay.grace.abort)
 	p.advanceClose()
 	if p.pendingClose != nil {
 		p.owner().wheel.schedule(p, p.nextDeadline())

@@ -8,8 +8,8 @@ import (
 )
 
 // This file implements [Pair.CloseGracefully] for the portable relay, which has a goroutine for each direction. A graceful close sends the
-// client a final packet, such as DISCONNECT. The close is "due" when the pair's [Follower], which parses the relayed packets, finds a safe
-// place for that packet.
+// client a final packet, such as DISCONNECT. The close is "due" when the pair's [Follower], which parses the relayed packets, finds a
+// packet boundary without an open QoS 2 exchange. After a first deadline, any boundary will do.
 //
 // Only the goroutine that writes to the client may send the packet. When the close is due, that goroutine's read is therefore interrupted.
 
@@ -45,7 +45,7 @@ func (p *portablePair) startGraceful(g *gracefulClose, why Reason) bool {
 	}
 	p.setReason(why, nil)
 	switch {
-	case state.forwardingEnded:
+	case state.forwardingEnded: // The close is under way already.
 		return true
 	case state.pending != nil:
 		state.pending.shorten(g)
@@ -61,7 +61,8 @@ func (p *portablePair) tryClose() {
 	state := p.gracefulState
 	if g := state.pending; g != nil && p.isDue(g) {
 		state.pending, state.final, state.forwardingEnded = nil, g.final, true
-		state.closeBy = time.Now().Add(p.relay.grace.afterFinal(p.fromClient.Load() > p.toUpstream.Load()))
+		endpointHasBacklog := p.fromClient.Load() > p.toUpstream.Load()
+		state.closeBy = time.Now().Add(p.relay.grace.afterFinal(endpointHasBacklog))
 		p.interrupt(state.closeBy)
 	}
 }
@@ -89,8 +90,8 @@ func (p *portablePair) giveUp() {
 	p.interrupt(time.Now().Add(p.relay.grace.abort))
 }
 
-// showFollower passes what a side sent to the follower, and returns the part of it to forward.
-func (p *portablePair) showFollower(from int, b []byte) (passed []byte) {
+// feedFollower passes what a side sent to the follower, and returns the part of it to forward.
+func (p *portablePair) feedFollower(from int, b []byte) (passed []byte) {
 	state := p.gracefulState
 	state.mu.Lock()
 	defer state.mu.Unlock()
@@ -102,17 +103,17 @@ func (p *portablePair) showFollower(from int, b []byte) (passed []byte) {
 	} else {
 		var messages int
 		var followed bool
-		p.withRecover(func() { passed, messages, followed = showFollower(state.follow, state.pending, from, b) })
+		p.withRecover(func() { passed, messages, followed = followBytes(state.follow, state.pending, from, b) })
 		state.unfollowed[from] = !followed
-		p.options.counters.addMessages(sharedPart, from, messages)
+		p.options.counters.addMessages(defaultShard, from, messages)
 	}
 	p.tryClose()
 	return passed
 }
 
-// closeAtEnd is called before f half-closes its destination. If the destination is the client, closeAtEnd sends the final packet. It
-// reports whether the pair is being closed gracefully.
-func (p *portablePair) closeAtEnd(f *flow) bool {
+// sendFinalIfDue is called before the direction f half-closes its destination. Only the direction to the client sends the final packet.
+// It reports whether the pair is being closed gracefully.
+func (p *portablePair) sendFinalIfDue(f *flow) bool {
 	state := p.gracefulState
 	if state == nil {
 		return false
@@ -123,7 +124,7 @@ func (p *portablePair) closeAtEnd(f *flow) bool {
 		return state.forwardingEnded
 	}
 	if state.pending != nil { // the endpoint has ended, so no QoS 2 exchange can finish
-		state.pending.boundaryOnly = true
+		state.pending.qos2WaitOver = true
 		if p.tryClose(); !state.forwardingEnded {
 			p.giveUp()
 		}
@@ -145,16 +146,15 @@ func (f *flow) drain() {
 	c.SetReadDeadline(state.closeBy) // under the lock, so that it cannot replace the deadline of a later Close
 	state.mu.Unlock()
 	for {
-		_, err := c.portable.receive()
-		c.portable.release()
+		_, err := c.receiver.receive()
+		c.receiver.release()
 		if err != nil {
 			return
 		}
 	}
 }
 
-// checkDeadline is called when the deadline of a graceful close may have passed.
-func (p *portablePair) checkDeadline(now int64) {
+func (p *portablePair) checkGracefulDeadline(now int64) {
 	state := p.gracefulState
 	if state == nil {
 		return
@@ -163,10 +163,10 @@ func (p *portablePair) checkDeadline(now int64) {
 	defer state.mu.Unlock()
 	switch g := state.pending; {
 	case g == nil || now < g.deadline:
-	case g.boundaryOnly:
+	case g.qos2WaitOver:
 		p.giveUp()
 	default:
-		g.stopWaiting(now, p.relay.grace.abort)
+		g.endQoS2Wait(now, p.relay.grace.abort)
 		p.tryClose()
 	}
 }

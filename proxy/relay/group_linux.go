@@ -10,6 +10,7 @@ import (
 // This file runs groups in an event [loop]. A [Stream] is a connection whose bytes go to a handler. A [Group] is a set of streams whose
 // handlers never run concurrently. A turn is one iteration of the loop.
 
+// streamSet has a loop's streams and groups.
 type streamSet struct {
 	groups       []*loopGroup
 	bySlot       []*loopStream // by the slot that epoll events carry; nil where free
@@ -28,9 +29,9 @@ type loopGroup struct {
 	dirty    []*loopStream // streams that have something to send, or are ending
 	ending   []*loopStream // streams with a deadline for their close
 
-	streams    int
-	released   bool
-	registered bool // in streamSet.groups
+	streamCount int
+	released    bool // Release was called
+	registered  bool // in streamSet.groups
 }
 
 func (r *Relay) newLoopGroup(o GroupOptions) Group {
@@ -54,20 +55,20 @@ func (g *loopGroup) Do(f func()) bool { return g.loop.post(message{group: g, run
 
 // Add implements Group.
 func (g *loopGroup) Add(c net.Conn, begin func(Stream) Handler) error {
-	e, ok := unwrapConn(c)
+	layers, ok := unwrapConn(c)
 	if !ok {
 		return errNotRelayConn
 	}
-	fd, err := e.conn.fdForLoop()
+	fd, err := layers.conn.fdForLoop()
 	if err != nil {
 		return err
 	}
-	e = e.switchRecords()
-	s := &loopStream{group: g, fd: int32(fd), tls: e.tlsSide()}
-	unread := e.leftOver()
-	registered := e.conn.releaseTo(g.loop)
+	layers = layers.tryReplaceStdTLS()
+	s := &loopStream{group: g, fd: int32(fd), tls: layers.tlsSide()}
+	unread := layers.takeLeftOver()
+	inEpoll := layers.conn.releaseTo(g.loop)
 	g.loop.relay.active.Add(1)
-	if !g.Do(func() { s.begin(begin, unread, registered) }) {
+	if !g.Do(func() { s.start(begin, unread, inEpoll) }) {
 		rawClose(fd)
 		g.loop.relay.active.Done()
 		return net.ErrClosed
@@ -95,7 +96,7 @@ func (g *loopGroup) endTurn() {
 		g.dirty = nil
 		for i, s := range dirty {
 			s.dirty, dirty[i] = false, nil
-			s.flushAndAdvance()
+			s.flushAndContinueClose()
 		}
 		if g.dirty == nil {
 			g.dirty = dirty[:0]
@@ -121,7 +122,7 @@ func (l *loop) tickGroups(elapsedTicks int64) {
 	l.sweepStreams(elapsedTicks)
 	l.endGroupTurns()
 	l.streams.groups = slices.DeleteFunc(l.streams.groups, func(g *loopGroup) bool {
-		g.registered = !g.released || g.streams > 0
+		g.registered = !g.released || g.streamCount > 0
 		return !g.registered
 	})
 }
@@ -132,7 +133,7 @@ func (g *loopGroup) endOverdue() {
 	for _, s := range ending {
 		switch {
 		case s.finished:
-		case g.loop.now >= s.closeBy && !s.detached:
+		case g.loop.now >= s.closeBy && !s.detached: // A detached socket may be on its way to the next process.
 			s.finish()
 		default:
 			g.ending = append(g.ending, s)
@@ -156,9 +157,9 @@ func (l *loop) sweepStreams(elapsedTicks int64) {
 	if l.now%int64(sweepTicks) < elapsedTicks { // The memory budget does not count spare buffers, so they must not be kept for long.
 		all.spareBuffers, all.spareBytes = nil, 0
 	}
-	for range sweepShare(len(all.bySlot), elapsedTicks) {
+	for range slotsToSweep(len(all.bySlot), elapsedTicks) {
 		all.lastSwept = (all.lastSwept + 1) % len(all.bySlot)
-		if s := all.bySlot[all.lastSwept]; s != nil && l.now-s.lastReceived >= keepCiphersShort {
+		if s := all.bySlot[all.lastSwept]; s != nil && l.now-s.lastReceived >= shortCipherLifetime {
 			s.tls.releaseCiphers()
 		}
 	}
@@ -172,7 +173,7 @@ func (l *loop) handleStream(slot int32, events uint32) {
 	const ends = unix.EPOLLRDHUP | unix.EPOLLHUP | unix.EPOLLERR
 	if events&(unix.EPOLLIN|unix.EPOLLPRI|ends) != 0 {
 		s.readable = true
-		s.readFully = s.readFully || events&(unix.EPOLLPRI|ends) != 0 // see side.readFully
+		s.mustDrain = s.mustDrain || events&(unix.EPOLLPRI|ends) != 0 // A short read may stop before urgent data or EOF.
 	}
 	if s.socketFull && events&(unix.EPOLLOUT|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
 		s.resumeWriting()

@@ -36,30 +36,30 @@ type Saved struct {
 // SavedSide is one side of a [Saved] pair.
 type SavedSide struct {
 	TLS       *record.Saved // nil for plain TCP
-	Unsent    []byte        // what the socket has not accepted yet, with TLS as records
+	Unsent    []byte        // bytes still to be sent; already encrypted if TLS is used
 	Uncounted uint64        // bytes of payload in Unsent, which are not counted as sent yet
 	Silence   time.Duration // since bytes last came
 
 	Ended       bool // the peer has ended its stream
 	CloseNotify bool // close_notify was sent
 	Finished    bool // FIN was sent
-	Unfollowed  bool // Options.Follow is not shown this stream any more
+	Unfollowed  bool // the pair's packet parser (Follower) has given up on this side
 }
 
 // SavedGraceful is a pending [Pair.CloseGracefully].
 type SavedGraceful struct {
-	Final        []byte
+	Final        []byte        // the last packet for the client
 	Left         time.Duration // until its deadline
-	BoundaryOnly bool          // QoS 2 exchanges are no longer waited for
+	BoundaryOnly bool          // it waits only for a packet boundary, no longer for QoS 2 exchanges
 }
 
-// Stay says why a pair cannot be detached, and so stays in this process.
+// Stay is the reason why a pair cannot be detached, and so stays in this process. StaysTLS means "stays because of TLS".
 type Stay string
 
 const (
 	StaysTLS    Stay = "tls"    // crypto/tls encrypts it, and cannot export its state
 	StaysEnding Stay = "ending" // it is closing; if a graceful close has only just been requested, a retry may succeed
-	StaysSystem Stay = "system" // its relay has no event loops, which only Linux has
+	StaysSystem Stay = "system" // its relay has no event loops, as on systems other than Linux
 )
 
 // DetachResult is what [Relay.Detach] did with a pair. The zero value means that the pair has ended, or is detached already.
@@ -91,7 +91,7 @@ func (d *Detached) Release() { d.pair.release() }
 
 // Close ends the pair without sending anything, since another process may have continued its streams. The done callback
 // is called as after [Pair.Close].
-func (d *Detached) Close(why Reason) { d.pair.closeSockets(why) }
+func (d *Detached) Close(why Reason) { d.pair.abandon(why) }
 
 // Detach stops carrying the pairs, and returns a result for each. It waits for the event loops, so it must not be called
 // from one.
@@ -124,8 +124,8 @@ func (r *Relay) Adopt(s Saved, client, upstream int, o Options, done func(Result
 }
 
 var (
-	errNoLoops = errors.New("relay: adopting a connection from another process requires event loops")
-	errSaved   = errors.New("relay: the saved connection state is invalid, or has an unsupported version")
+	errNoLoops      = errors.New("relay: adopting a connection from another process requires event loops")
+	errInvalidSaved = errors.New("relay: the saved connection state is invalid, or has an unsupported version")
 )
 
 // ticksToDuration converts a number of ticks (100 ms each). Negative numbers give 0.

@@ -17,26 +17,29 @@ func (r *Relay) detach(pair Pair, d *detachRequest) {
 	p, ok := pair.(*loopPair)
 	switch {
 	case !ok:
-		d.done(DetachResult{Stays: StaysSystem})
+		d.done(DetachResult{Stays: StaysSystem}) // not in an event loop
 	case !p.loop.Load().post(message{pair: p, detach: d}):
-		d.done(DetachResult{})
+		d.pairIsGone()
 	}
 }
+
+// pairIsGone reports that the pair has ended, or is detached already.
+func (d *detachRequest) pairIsGone() { d.done(DetachResult{}) }
 
 // detach handles a request to detach a pair. A detached pair gets no epoll events, but still gets messages such as Close.
 func (l *loop) detach(m *message) {
 	p := m.pair
 	if owner := p.loop.Load(); owner != l { // another loop has the pair now
 		if !owner.post(*m) {
-			m.detach.done(DetachResult{})
+			m.detach.pairIsGone()
 		}
 		return
 	}
 	if p.finished || p.detached {
-		m.detach.done(DetachResult{})
+		m.detach.pairIsGone()
 		return
 	}
-	if why := p.whyStays(); why != "" {
+	if why := p.prepareDetach(); why != "" {
 		m.detach.done(DetachResult{Stays: why})
 		return
 	}
@@ -49,8 +52,8 @@ func (l *loop) detach(m *message) {
 	}})
 }
 
-// whyStays returns why the pair cannot be detached, or "". It first empties the splice pipes, which may fail and end the pair.
-func (p *loopPair) whyStays() Stay {
+// prepareDetach empties the splice pipes, which may fail and end the pair. It returns why the pair cannot be detached, or "".
+func (p *loopPair) prepareDetach() Stay {
 	for i := range p.sides {
 		p.emptyPipe(i)
 	}
@@ -58,7 +61,7 @@ func (p *loopPair) whyStays() Stay {
 		return StaysEnding
 	}
 	for i := range p.sides {
-		if t := p.sides[i].tls; t != nil && t.records == nil {
+		if t := p.sides[i].tls; t != nil && t.usesStdTLS() { // crypto/tls cannot export its state.
 			return StaysTLS
 		}
 	}
@@ -91,7 +94,7 @@ func (p *loopPair) emptyPipe(i int) {
 	if s.backlog == nil || s.backlog.pipe == nil {
 		return
 	}
-	b := *s.backlog
+	b := *s.backlog // a copy, which replaces the backlog that endSpliceFrom drops
 	b.pending = make([]byte, b.pipe.n)
 	for have := 0; have < len(b.pending); {
 		n, err := unix.Read(b.pipe.r, b.pending[have:])
@@ -108,7 +111,8 @@ func (p *loopPair) emptyPipe(i int) {
 		have += n
 	}
 	b.pipe.n = 0
-	p.endSplice(1 - i)
+	source := 1 - i
+	p.endSpliceFrom(source)
 	if b.pipe = nil; len(b.pending) > 0 {
 		s.backlog = &b
 	}
@@ -120,9 +124,9 @@ func (p *loopPair) save() Saved {
 		Client: p.saveSide(client), Upstream: p.saveSide(upstream),
 		FromClient: p.fromClient.Load(), ToUpstream: p.toUpstream.Load(),
 		FromUpstream: p.fromUpstream.Load(), ToClient: p.toClient.Load(),
-		// o.idle is negative for IdleClient. timeoutTicks has added one tick to idle and to linger, which is removed here.
-		Idle: ticksToDuration(max(int64(o.idle), -int64(o.idle)) - 1), IdleClient: o.idle < 0, Linger: ticksToDuration(int64(o.linger) - 1),
-		SuspendedUserTimeout: time.Duration(p.window.suspended) * time.Millisecond, Loop: p.owner().index,
+		// Remove the tick that timeoutTicks has added. A timeout of 0 stays 0.
+		Idle: ticksToDuration(o.idleTicks() - 1), IdleClient: o.onlyClientResetsIdle(), Linger: ticksToDuration(int64(o.linger) - 1),
+		SuspendedUserTimeout: time.Duration(p.clientWindow.savedTimeoutMs) * time.Millisecond, Loop: p.owner().index,
 	}
 	if p.lingerUntil != 0 {
 		s.LingerLeft = ticksToDuration(max(int64(p.lingerUntil)-now, 1))
@@ -131,7 +135,7 @@ func (p *loopPair) save() Saved {
 		s.Reason = e.reason
 	}
 	if g := p.pendingClose; g != nil {
-		s.Graceful = &SavedGraceful{Final: g.final, Left: ticksToDuration(g.deadline - now), BoundaryOnly: g.boundaryOnly}
+		s.Graceful = &SavedGraceful{Final: g.final, Left: ticksToDuration(g.deadline - now), BoundaryOnly: g.qos2WaitOver}
 	}
 	return s
 }
@@ -147,13 +151,14 @@ func (p *loopPair) saveSide(i int) SavedSide {
 		v.TLS = &rec
 	}
 	if s.backlog != nil {
-		v.Unsent, v.Uncounted = s.backlog.pending, s.backlog.uncounted
+		v.Unsent, v.Uncounted = s.backlog.pending, s.backlog.uncountedPayload
 	}
 	return v
 }
 
 func (p *loopPair) resume() { p.loop.Load().post(message{pair: p, wasRelayed: true}) }
 
+// release implements [Detached.Release].
 func (p *loopPair) release() {
 	l := p.loop.Load()
 	for i := range p.sides {
@@ -163,13 +168,14 @@ func (p *loopPair) release() {
 	l.relay.active.Done()
 }
 
-func (p *loopPair) closeSockets(why Reason) {
+// abandon implements [Detached.Close].
+func (p *loopPair) abandon(why Reason) {
 	p.setReason(why, nil)
 	p.loop.Load().post(message{pair: p, close: true, abandon: true})
 }
 
-// closeDetached records a close of a detached pair, which takes effect if the pair is resumed. g is nil for Close.
-func (p *loopPair) closeDetached(g *gracefulClose) {
+// deferClose records a close of a detached pair, which takes effect if the pair is resumed. g is nil for Close.
+func (p *loopPair) deferClose(g *gracefulClose) {
 	if g == nil {
 		p.forwardingEnded = true
 		return
@@ -205,11 +211,11 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 	case len(r.loops) == 0:
 		return nil, errNoLoops
 	case isEnding && s.Reason == "", s.Graceful != nil && o.Follow == nil:
-		return nil, errSaved
+		return nil, errInvalidSaved
 	}
 	p := &loopPair{follow: o.Follow}
-	p.window.suspended = int32(min(max(s.SuspendedUserTimeout.Milliseconds(), 0), math.MaxInt32))
-	p.window.queue.noteWrite()
+	p.clientWindow.savedTimeoutMs = int32(min(max(s.SuspendedUserTimeout.Milliseconds(), 0), math.MaxInt32))
+	p.noteWriteToClient()
 	p.pairState = newPairState(Options{
 		Idle: min(s.Idle, math.MaxInt32*tick), IdleClient: s.IdleClient, Linger: min(s.Linger, math.MaxInt32*tick), Counters: o.Counters,
 	}, done)
@@ -225,7 +231,7 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 		p.lingerUntil = int32(now + max(durationToTicks(s.LingerLeft), 1))
 	}
 	if g := s.Graceful; g != nil {
-		p.pendingClose = &gracefulClose{final: g.Final, deadline: now + durationToTicks(g.Left), boundaryOnly: g.BoundaryOnly}
+		p.pendingClose = &gracefulClose{final: g.Final, deadline: now + durationToTicks(g.Left), qos2WaitOver: g.BoundaryOnly}
 	}
 	for i, v := range [...]*SavedSide{&s.Client, &s.Upstream} {
 		if err := p.restoreSide(i, v, now); err != nil {
@@ -237,13 +243,13 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 
 func (p *loopPair) restoreSide(i int, v *SavedSide, now int64) error {
 	silence := durationToTicks(v.Silence)
-	if idle := int64(p.options.idle); idle != 0 { // An idle timeout that has expired during the handover fires one tick from now.
-		silence = min(silence, max(idle, -idle)-1)
+	if idle := p.options.idleTicks(); idle != 0 { // An idle timeout that has expired during the handover fires one tick from now.
+		silence = min(silence, idle-1)
 	}
 	p.sides[i] = side{lastReceived: int32(now - silence), readEnded: v.Ended, closeNotifySent: v.CloseNotify, writeEnded: v.Finished}
 	p.unfollowed[i] = v.Unfollowed
 	if len(v.Unsent) > 0 {
-		p.sides[i].backlog = &backlog{pending: v.Unsent, uncounted: v.Uncounted}
+		p.sides[i].backlog = &backlog{pending: v.Unsent, uncountedPayload: v.Uncounted}
 		p.watchWrites[i] = true
 	}
 	if v.TLS == nil {

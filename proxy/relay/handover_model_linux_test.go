@@ -217,7 +217,7 @@ func (w *handoverWorld) tell(graceful bool) {
 	w.pair.Close("told")
 }
 
-// transfer gives the pair to the other loop of its relay, as shedWork does.
+// transfer gives the pair to the other loop of its relay, as shedByLoad does.
 func (w *handoverWorld) transfer() {
 	p := w.current()
 	from := p.loop.Load()

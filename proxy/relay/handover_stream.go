@@ -13,11 +13,11 @@ import (
 // process may be another version.
 type SavedStream struct {
 	TLS     *record.Saved // nil for plain TCP
-	Unsent  []byte        // what the socket has not accepted yet, with TLS as records
+	Unsent  []byte        // bytes still to be sent; already encrypted if TLS is used
 	Handler []byte        // the state of the handler, in a format of its own
 }
 
-// StreamPair is a [Pair] that another package implements on top of a stream, and that can be handed over to the next process.
+// StreamPair is the handle of a single stream that can be handed over. It adds Detach to [Pair]. Another package implements it.
 type StreamPair interface {
 	Pair
 	// Detach detaches the stream as soon as its [Handler] can be saved, and gives up after the given time. It calls done once, with the
@@ -25,7 +25,7 @@ type StreamPair interface {
 	Detach(within time.Duration, done func(*DetachedStream, Stay))
 }
 
-// StaysBusy means that a stream stays in this process because open gRPC calls kept its handler from being saved in time.
+// StaysBusy is a reason why a stream stays in this process: open gRPC calls kept its handler from being saved in time.
 const StaysBusy Stay = "calls"
 
 // ErrReleased is given to [Handler].Ended after [DetachedStream.Release] and [Relay.Join]. The connection stays open.
@@ -52,20 +52,20 @@ func (d *DetachedStream) Close() { d.end(errAbandoned) }
 
 var errAbandoned = errors.New("the new process failed during the handover of the connection")
 
-// DetachStream stops carrying a stream, or returns why it stays. Call it within an event of the stream's [Group]. After
-// [DetachedStream.Resume], resumed is called before any other event of the stream.
+// DetachStream suspends a stream's I/O and returns "", or returns the reason why it cannot. Call it from a callback of the stream's
+// [Group]. After [DetachedStream.Resume], resumed is called before any other callback of the stream.
 func DetachStream(s Stream, resumed func()) (*DetachedStream, Stay) {
 	detachable, ok := s.(interface {
 		detach(resumed func()) (*DetachedStream, Stay)
 	})
 	if !ok {
-		return nil, StaysSystem
+		return nil, StaysSystem // not in an event loop
 	}
 	return detachable.detach(resumed)
 }
 
-// AdoptStream adds a stream from another process to g. begin is called as by [Group].Add. If the relay has no event loops, AdoptStream
-// fails and the caller keeps fd. Otherwise it takes ownership of fd, even after an error.
+// AdoptStream is like [Group].Add for a stream from another process. If the relay has no event loops, it fails and the caller keeps fd.
+// Otherwise it takes ownership of fd, even after an error.
 func AdoptStream(g Group, s SavedStream, fd int, begin func(Stream) Handler) error {
 	loop, ok := g.(interface {
 		adopt(s SavedStream, fd int, begin func(Stream) Handler) error

@@ -9,9 +9,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// detach implements [DetachStream], with which an upgrade passes a stream to the next process.
+// detach implements [DetachStream], with which an upgrade passes a stream to the next process. A [Stay] is a reason for failing.
 func (s *loopStream) detach(resumed func()) (*DetachedStream, Stay) {
-	if why := s.whyStays(); why != "" {
+	if why := s.prepareDetach(); why != "" {
 		return nil, why
 	}
 	g := s.group
@@ -21,7 +21,7 @@ func (s *loopStream) detach(resumed func()) (*DetachedStream, Stay) {
 			g.Do(func() {
 				s.detached = false
 				resumed()
-				s.markDirty()
+				s.scheduleFlush()
 				s.readLater()
 			})
 		},
@@ -35,19 +35,19 @@ func (s *loopStream) detach(resumed func()) (*DetachedStream, Stay) {
 	return d, ""
 }
 
-// whyStays sends what the socket accepts, and returns why the stream cannot be detached, or "".
-func (s *loopStream) whyStays() Stay {
+// prepareDetach sends what the socket accepts, and returns why the stream cannot be detached, or "".
+func (s *loopStream) prepareDetach() Stay {
 	s.flush()
 	switch {
 	case s.finished || s.err != nil:
 		return StaysEnding
-	case s.tls != nil && s.tls.records == nil:
+	case s.tls != nil && s.tls.usesStdTLS(): // crypto/tls cannot export its state.
 		return StaysTLS
 	}
 	return ""
 }
 
-// detachOutput stops reads and writes. It returns a copy of what the socket has not accepted, with TLS as records.
+// detachOutput stops reads and writes. It returns a copy of the unsent bytes, encrypted if the stream uses TLS.
 func (s *loopStream) detachOutput() []byte {
 	if n := s.plain.size(); n > 0 {
 		s.wire.add(s.group.loop, s.tls.records.Seal(nil, s.plain.unsent()))
@@ -57,11 +57,12 @@ func (s *loopStream) detachOutput() []byte {
 	return slices.Clone(s.wire.unsent())
 }
 
-// beginWithUnsent is like begin, for a socket from another process or from a split pair. unsent is sent first.
-func (s *loopStream) beginWithUnsent(unsent []byte, begin func(Stream) Handler) {
+// startWithUnsent is like start, for a socket from another process or from a split pair. unsent is sent first.
+func (s *loopStream) startWithUnsent(unsent []byte, newHandler func(Stream) Handler) {
 	s.wire.add(s.group.loop, unsent)
-	s.markDirty()
-	s.begin(begin, leftOver{}, false)
+	s.scheduleFlush()
+	const inEpoll = false
+	s.start(newHandler, leftOver{}, inEpoll)
 }
 
 // closeDetached closes the descriptor of a detached stream without sending anything, and passes err to Handler.Ended.
@@ -84,7 +85,7 @@ func (g *loopGroup) adopt(saved SavedStream, fd int, begin func(Stream) Handler)
 		s.tls = newRecordSide(records)
 	}
 	g.loop.relay.active.Add(1)
-	if !g.Do(func() { s.beginWithUnsent(saved.Unsent, begin) }) {
+	if !g.Do(func() { s.startWithUnsent(saved.Unsent, begin) }) {
 		rawClose(fd)
 		g.loop.relay.active.Done()
 		return net.ErrClosed

@@ -9,13 +9,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// After a TLS handshake, package record takes the encryption over from crypto/tls (the record switch). This file collects the keys and
-// sequence numbers that it needs, which crypto/tls does not expose.
+// After a TLS handshake, package record takes the encryption over from crypto/tls. This file collects the keys and sequence numbers
+// that it needs, which crypto/tls does not expose.
 
 // secrets is the tls.Config.KeyLogWriter of one connection, and collects its secrets. They are passed on only to the next mqedge process in
 // an upgrade. The master secret is also stored in encrypted session tickets.
 type secrets struct {
-	handshake      []byte // the TLS 1.3 secret with which this side encrypts its handshake
+	ownHandshake   []byte // the TLS 1.3 secret with which this side encrypts its handshake
 	client, server []byte // the TLS 1.3 traffic secrets
 	master         []byte // the TLS 1.2 master secret
 	isClient       bool   // This side is the client.
@@ -36,7 +36,7 @@ func (s *secrets) Write(line []byte) (int, error) {
 	}
 	switch string(label) {
 	case ownHandshake:
-		s.handshake, _ = hex.AppendDecode(nil, secret)
+		s.ownHandshake, _ = hex.AppendDecode(nil, secret)
 	case "CLIENT_TRAFFIC_SECRET_0":
 		s.client, _ = hex.AppendDecode(nil, secret)
 	case "SERVER_TRAFFIC_SECRET_0":
@@ -47,26 +47,31 @@ func (s *secrets) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// handshakeRecords returns a record layer for this side's encrypted TLS 1.3 handshake messages, or nil if their secret is unknown.
+// handshakeRecords returns a record layer that decrypts and re-encrypts this side's TLS 1.3 handshake, in order to fragment it. It returns
+// nil if the secret is unknown.
 func (s *secrets) handshakeRecords(suite uint16) *record.State {
 	if s == nil {
 		return nil
 	}
-	rec, err := record.New(record.Secrets{Suite: suite, Read: s.handshake, Write: s.handshake})
+	rec, err := record.New(record.Secrets{Suite: suite, Read: s.ownHandshake, Write: s.ownHandshake})
 	if err != nil {
 		return nil
 	}
 	return rec
 }
 
-// switchRecords returns the state with which package record continues after the handshake, or nil if crypto/tls must go on encrypting.
-func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, isClient bool) *record.State {
+const asClient, asServer = true, false
+
+// newRecordLayer returns the replacement for crypto/tls, or nil if crypto/tls must go on. A TLS 1.3 client uses deferSwitch instead.
+func (s *secrets) newRecordLayer(state tls.ConnectionState, t *tlsObserver, isClient bool) *record.State {
 	if state.Version == tls.VersionTLS13 {
 		rec, err := record.New(record.Secrets{Suite: state.CipherSuite, Read: s.client, Write: s.server})
 		if err != nil {
 			return nil
 		}
-		sequenceKnown := rec.SkipWritten(t.lastSentRecord) > 0 || record.EndsInHandshake(state.CipherSuite, s.handshake, t.lastSentRecord)
+		// Trial decryption of the last sent record finds its sequence number, or proves that the traffic key is still unused.
+		recordsSent := rec.SkipWritten(t.lastSentRecord)
+		sequenceKnown := recordsSent > 0 || record.EndsInHandshake(state.CipherSuite, s.ownHandshake, t.lastSentRecord)
 		if !sequenceKnown {
 			return nil // A wrong sequence number could repeat a nonce.
 		}
@@ -75,7 +80,7 @@ func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, isClie
 	if state.Version != tls.VersionTLS12 {
 		return nil
 	}
-	clientHello, serverHello := t.received, t.sent
+	clientHello, serverHello := t.receivedHello, t.sentHello
 	if isClient {
 		clientHello, serverHello = serverHello, clientHello
 	}
@@ -89,21 +94,21 @@ func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, isClie
 	return rec
 }
 
-// transcript observes the bytes of a handshake, and keeps what package record needs. It gives crypto/tls at most one record at a
+// tlsObserver sees the bytes of a handshake, and keeps what package record needs. It gives crypto/tls at most one record at a
 // time, so that crypto/tls holds no bytes that follow the handshake.
-type transcript struct {
+type tlsObserver struct {
 	header     [record.HeaderLen]byte
 	headerRead int // bytes of the current record's header
 	bodyLeft   int // unread bytes of the current record
 
-	sent, received   hello
-	lastSentRecord   []byte
-	encryptedRecords int             // received since change_cipher_spec, or since the handshake if pendingSwitch is set
-	pendingSwitch    *deferredSwitch // set while the record switch waits for an endpoint's TLS 1.3 session tickets
+	sentHello, receivedHello hello
+	lastSentRecord           []byte
+	encryptedRecords         int             // received since change_cipher_spec, or since the handshake if pendingSwitch is set
+	pendingSwitch            *deferredSwitch // set while crypto/tls is kept for an endpoint's TLS 1.3 session tickets
 
-	hooks   *handshakeHooks // nil if this side is the client
-	secrets *secrets        // nil if they are not collected
-	divider divider         // splits the handshake for a client that needs small records
+	hooks     *handshakeHooks // nil if this side is the client
+	secrets   *secrets        // nil if they are not collected
+	fragments fragmentState   // splits the handshake for a client that needs small records
 }
 
 const (
@@ -112,7 +117,7 @@ const (
 	typeApplicationData  = 23
 )
 
-// readRecord is Read for crypto/tls while c has a transcript. It never reads past the end of the current record.
+// readRecord is Read for crypto/tls while c has a tlsObserver. It never reads past the end of the current record.
 func (c *Conn) readRecord(p []byte) (int, error) {
 	if len(c.unread) == 0 {
 		b, err := c.readChunk()
@@ -121,19 +126,20 @@ func (c *Conn) readRecord(p []byte) (int, error) {
 		}
 		c.unread = slices.Clone(b)
 	}
-	n := c.handshake.read(p, c.unread)
+	n := c.tlsObserver.read(p, c.unread)
 	c.unread = c.unread[n:]
 	return n, nil
 }
 
 // read copies the next bytes of a record from b to p, and returns how many.
-func (t *transcript) read(p, b []byte) int {
+func (t *tlsObserver) read(p, b []byte) int {
 	if t.bodyLeft == 0 {
 		if t.headerRead == len(t.header) {
 			t.headerRead = 0 // the previous record was empty
 		}
 		n := copy(p, b[:min(len(b), len(t.header)-t.headerRead)])
-		t.pendingSwitch.received(p[:n], t.headerRead == 0)
+		beginsRecord := t.headerRead == 0
+		t.pendingSwitch.collect(p[:n], beginsRecord)
 		t.headerRead += copy(t.header[t.headerRead:], b[:n])
 		if t.headerRead == len(t.header) {
 			t.bodyLeft = record.BodyLen(t.header[:])
@@ -144,9 +150,10 @@ func (t *transcript) read(p, b []byte) int {
 		return n
 	}
 	n := copy(p, b[:min(len(b), t.bodyLeft)])
-	t.pendingSwitch.received(p[:n], false)
+	const beginsRecord = false
+	t.pendingSwitch.collect(p[:n], beginsRecord)
 	if t.header[0] == typeHandshake {
-		t.received.add(p[:n])
+		t.receivedHello.add(p[:n])
 	}
 	if t.bodyLeft -= n; t.bodyLeft == 0 {
 		t.headerRead = 0
@@ -155,13 +162,13 @@ func (t *transcript) read(p, b []byte) int {
 }
 
 // wrote observes what crypto/tls sends. b consists of complete records.
-func (t *transcript) wrote(b []byte) {
+func (t *tlsObserver) wrote(b []byte) {
 	if t.pendingSwitch != nil {
 		t.pendingSwitch.sent += countRecords(b)
 		return
 	}
-	if t.sent == nil && len(b) > len(t.header) {
-		t.sent.add(b[len(t.header):])
+	if t.sentHello == nil && len(b) > len(t.header) {
+		t.sentHello.add(b[len(t.header):])
 	}
 	t.lastSentRecord = append(t.lastSentRecord[:0], b[startOfLastRecord(b):]...)
 }

@@ -19,13 +19,13 @@ func sealedRecords(t *testing.T, secret []byte, n int) []byte {
 
 // finished13 returns the results of a TLS 1.3 handshake.
 func finished13() (*secrets, tls.ConnectionState) {
-	s := &secrets{handshake: bytes.Repeat([]byte{1}, 32), client: bytes.Repeat([]byte{2}, 32), server: bytes.Repeat([]byte{3}, 32)}
+	s := &secrets{ownHandshake: bytes.Repeat([]byte{1}, 32), client: bytes.Repeat([]byte{2}, 32), server: bytes.Repeat([]byte{3}, 32)}
 	return s, tls.ConnectionState{Version: tls.VersionTLS13, CipherSuite: tls.TLS_AES_128_GCM_SHA256}
 }
 
 func TestTLS13RecordsAreSwitchedOnlyWithAProvenSequenceNumber(t *testing.T) {
 	s, state := finished13()
-	flight, two := sealedRecords(t, s.handshake, 4), sealedRecords(t, s.server, 2)
+	flight, two := sealedRecords(t, s.ownHandshake, 4), sealedRecords(t, s.server, 2)
 	for name, test := range map[string]struct {
 		after []byte // follows Finished
 		want  bool
@@ -37,7 +37,7 @@ func TestTLS13RecordsAreSwitchedOnlyWithAProvenSequenceNumber(t *testing.T) {
 		"an incomplete first ticket":  {two[:10], false},
 		"an incomplete second ticket": {two[:len(two)-1], false},
 	} {
-		rec := s.switchRecords(state, &transcript{lastSentRecord: slices.Concat(flight, test.after)}, false)
+		rec := s.newRecordLayer(state, &tlsObserver{lastSentRecord: slices.Concat(flight, test.after)}, false)
 		if switched := rec != nil; switched != test.want {
 			t.Errorf("%s: switched = %v, want %v", name, switched, test.want)
 		}
@@ -47,8 +47,8 @@ func TestTLS13RecordsAreSwitchedOnlyWithAProvenSequenceNumber(t *testing.T) {
 func TestAnEndpointsRecordsAreSwitchedOnlyIfFinishedWasWrittenLast(t *testing.T) {
 	s, state := finished13()
 	for more, want := range []bool{true, false} {
-		written := slices.Concat(sealedRecords(t, s.handshake, 1), sealedRecords(t, s.client, more))
-		if switches := s.deferSwitch(state, &transcript{lastSentRecord: written}) != nil; switches != want {
+		written := slices.Concat(sealedRecords(t, s.ownHandshake, 1), sealedRecords(t, s.client, more))
+		if switches := s.deferSwitch(state, &tlsObserver{lastSentRecord: written}) != nil; switches != want {
 			t.Errorf("%d records after Finished: switches = %v, want %v", more, switches, want)
 		}
 	}
@@ -83,7 +83,7 @@ func TestEveryKindOfTLS13HandshakeIsSwitched(t *testing.T) {
 					t.Errorf("%s, tickets: %v, round %d: the connection is a %T, want a *TLS", name, tickets, round, a.conn)
 				}
 				toEndpoint, _ := unwrapConn(meet(t, r, server, client, true, asItIs).conn)
-				if toEndpoint.switchRecords().switched == nil {
+				if toEndpoint.tryReplaceStdTLS().ownTLS == nil {
 					t.Errorf("%s, tickets: %v, round %d: crypto/tls keeps the records to an endpoint", name, tickets, round)
 				}
 			}

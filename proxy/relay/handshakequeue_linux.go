@@ -12,17 +12,18 @@ import (
 // This file decides in which order a loop begins TLS handshakes. That matters in a reconnect storm, when clients arrive faster than the
 // loop can compute their handshakes.
 //
-// Each connection's setup, the code given to [Relay.Go], runs in a coroutine. Before its first cryptography, the setup needs a permit from
-// a queue, called a turn. A queue gives out one turn at a time, which lasts until the coroutine yields. Later steps of a setup need no
-// turn, and neither does accepting, so they never wait behind a whole storm.
+// Each connection's setup, the code given to [Relay.Go], runs in a coroutine. Before it computes a handshake, the setup waits in a queue
+// for its turn. A queue gives out one turn at a time, which lasts until the coroutine yields. Later steps of a setup need no turn, and
+// neither does accepting, so they never wait behind a whole storm.
 //
 // A queue is served FIFO while its oldest client has waited at most maxFIFOWait, and otherwise LIFO. The oldest client is then probably
 // about to give up, and the work for it would be lost. For example, a client that gives up after 10 s and has waited 9.9 s will leave
 // before its login is complete. The older clients get their turn as soon as clients arrive more slowly than the loop serves them.
 //
-// Most connections wait before their setup begins, and so without a coroutine, because the stacks of thousands of coroutines would slow the
-// garbage collector down. For the same reason, connections that have sent nothing are served last. Before its setup, a connection is
-// charged to the budget of memory and files, but the limits and timeouts of its listener do not apply yet.
+// The stacks of thousands of coroutines would slow the garbage collector down. So most connections wait before their setup begins, without
+// a coroutine. Connections that have sent nothing are served last, because their coroutines would only wait.
+//
+// Before its setup, a connection is charged to the budget of memory and files, but its listener's limits and timeouts do not apply yet.
 //
 // If a ClientHello is incomplete when its turn comes, the setup waits for the rest, and then joins the queue again.
 //
@@ -93,15 +94,15 @@ func (l *loop) giveHandshakeTurns() {
 		}
 		if next := q.choose(l.wokeAt); !l.postpones(next) {
 			co := next.resume()
-			co.handshakeTurn, q.turnTaken = q, true
+			co.hasTurnIn, q.turnTaken = q, true
 		}
 	}
 }
 
 // postpones reports whether w must wait for its first bytes although the turn is free.
 //
-// Nothing is postponed unless the budget is ample. Only a setup can refuse a client, so postponed clients that are over a limit could
-// exhaust the budget, and slow devices would be closed to make room.
+// A postponed client uses up budget, and cannot be refused until its setup runs. In a shortage, slow devices would be closed to make room
+// for it. So nothing is postponed unless the budget is ample.
 func (l *loop) postpones(w *waitingHandshake) bool {
 	crowded := l.coroutines >= manyCoroutines
 	maySendSoon := w.isSilent() && l.wokeAt.Sub(w.since) < maxSilentWait
@@ -132,14 +133,14 @@ func (w *waitingHandshake) join(to *list.List) {
 	s := &w.conn.socket
 	w.list, w.since = to, s.loop.wokeAt
 	w.element = to.PushBack(w)
-	s.waiting = w
+	s.queuedHandshake = w
 }
 
 // remove takes the connection out of its queue. w may be nil.
 func (w *waitingHandshake) remove() {
 	if w != nil {
 		w.list.Remove(w.element)
-		w.conn.socket.waiting = nil
+		w.conn.socket.queuedHandshake = nil
 	}
 }
 
@@ -170,9 +171,9 @@ func (w *waitingHandshake) resume() *coroutine {
 
 // endHandshakeTurn returns the coroutine's turn to its queue, if the coroutine has a turn. It is called when the coroutine has yielded.
 func (co *coroutine) endHandshakeTurn() {
-	if co.handshakeTurn != nil {
-		co.handshakeTurn.turnTaken = false
-		co.handshakeTurn = nil
+	if co.hasTurnIn != nil {
+		co.hasTurnIn.turnTaken = false
+		co.hasTurnIn = nil
 	}
 }
 
@@ -180,12 +181,12 @@ func (co *coroutine) endHandshakeTurn() {
 func (l *loop) startOrQueueSetup(c *Conn, setup func()) {
 	s := &c.socket
 	waits := s.waitsBeforeSetup()
-	s.expectsHandshake = false // If the connection leaves the loop and returns, its second setup has no handshake.
+	s.expectsHandshake = false // A second setup, as when HTTP switches to MQTT over WebSocket, has no handshake.
 	if !waits {
 		l.startCoroutine(c, setup)
 		return
 	}
-	if err := l.register(s, false); err != nil { // The setup gets the same error, and reports it.
+	if err := l.register(s, withoutWriteEvents); err != nil { // The setup gets the same error, and reports it.
 		l.startCoroutine(c, setup)
 		return
 	}
@@ -200,19 +201,20 @@ func (s *socket) waitsBeforeSetup() bool {
 	if !s.expectsHandshake || s.aborted {
 		return false
 	}
-	return budget.Clients(s.acceptor.clients.Load()) != budget.SomeHooks
+	mixesHooksAndDevices := budget.Clients(s.acceptor.clientKind.Load()) == budget.SomeHooks
+	return !mixesHooksAndDevices
 }
 
 // awaitHandshakeTurn yields until the coroutine of s has a turn or the read deadline passes. It returns io.EOF as soon as the client
 // has left.
 func (s *socket) awaitHandshakeTurn(http2 bool) error {
 	co := s.coroutine
-	defer func() { s.waiting.remove() }()
-	for co.handshakeTurn == nil {
+	defer func() { s.queuedHandshake.remove() }()
+	for co.hasTurnIn == nil {
 		if s.peerEnded {
 			return io.EOF
 		}
-		if s.waiting == nil {
+		if s.queuedHandshake == nil {
 			q := s.loop.handshakes.findOrCreate(handshakeSource{s.acceptor, http2})
 			w := &waitingHandshake{conn: co.conn, queue: q}
 			w.join(&q.ready)

@@ -252,7 +252,7 @@ func TestAClientHelloThatMissesItsTurnWaitsForAnother(t *testing.T) {
 	g := newStormRig(t, true)
 	outer, c := g.accept(g.devices)
 	g.setUp(c, "slow")
-	g.runUntil(func() bool { return c.socket.awaits != 0 }) // The setup of a silent client begins if nobody else waits.
+	g.runUntil(func() bool { return c.socket.awaitedEvents != 0 }) // The setup of a silent client begins if nobody else waits.
 	g.connectDevices("a b c d e")
 	g.during["a"] = func() {
 		sendHello(outer, "slow")
@@ -310,7 +310,7 @@ func TestTheAcceptorDoesNotWaitBehindHandshakes(t *testing.T) {
 			}
 			stopped = true
 		})
-		g.runUntil(func() bool { return a.loopListener.socket.awaits != 0 })
+		g.runUntil(func() bool { return a.loopListener.socket.awaitedEvents != 0 })
 		g.connectDevices("a b c d e")
 		g.during["a"] = func() {
 			dialled(t, addr)

@@ -72,7 +72,7 @@ func TestThePostponedSetupOfASilentClientBegins(t *testing.T) {
 				t.Errorf("at tick %d the loop would sleep until tick %d", g.loop.now, due)
 			}
 			happen(g, endStorm)
-			g.runUntil(func() bool { return c.socket.awaits != 0 })
+			g.runUntil(func() bool { return c.socket.awaitedEvents != 0 })
 			outer.Close()
 			g.expect("silent-ended")
 		})

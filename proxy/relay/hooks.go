@@ -13,12 +13,12 @@ import (
 // handshakeHooks are the callbacks that [Relay.Handshake] adds to a tls.Config. They have nothing to do with EMQX's hooks. They:
 //   - make the handshake wait in its [handshakeQueue], and end it if the client has left;
 //   - collect the secrets, with which package record takes over the encryption after the handshake;
-//   - call beforeFull, with which the caller can delay or refuse a full (not resumed) handshake before its expensive step.
+//   - call beforeFullHandshake, with which the caller can delay or refuse a handshake that resumes no session.
 type handshakeHooks struct {
-	conn       *Conn
-	config     *tls.Config  // The caller's configuration, or what its GetConfigForClient has chosen. It is never changed.
-	secrets    *secrets     // nil if crypto/tls keeps doing the encryption
-	beforeFull func() error // called once if no session is resumed; may be nil
+	conn                *Conn
+	config              *tls.Config  // The caller's configuration, or what its GetConfigForClient has chosen. It is never changed.
+	secrets             *secrets     // nil if crypto/tls keeps doing the encryption
+	beforeFullHandshake func() error // called once if no session is resumed; may be nil
 
 	beforeFullCalled bool
 	beforeFullErr    error
@@ -50,7 +50,7 @@ func (h *handshakeHooks) withCertificate(err error) error {
 // copy of a tls.Config. It only finds the connection's hooks, which then supply the real configuration.
 func newServerConfig() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		return hello.Conn.(*Conn).handshake.hooks.configFor(hello)
+		return hello.Conn.(*Conn).tlsObserver.hooks.configFor(hello)
 	}}
 }
 
@@ -67,7 +67,7 @@ func (h *handshakeHooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, err
 		h.config = cmp.Or(chosen, h.config)
 	}
 	if !mayResume(hello, h.config) {
-		if err := h.callBeforeFull(); err != nil {
+		if err := h.callBeforeFullHandshake(); err != nil {
 			return nil, err
 		}
 	}
@@ -76,8 +76,8 @@ func (h *handshakeHooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, err
 
 // awaitTurn returns nil when the cryptography for hello may begin, and io.EOF if the client has left. It waits only in an event loop.
 func (h *handshakeHooks) awaitTurn(hello *tls.ClientHelloInfo) error {
-	if inLoop := h.conn.tcp == nil; inLoop {
-		offersHTTP2 := slices.Contains(hello.SupportedProtos, "h2")
+	if h.conn.inLoop() {
+		offersHTTP2 := slices.Contains(hello.SupportedProtos, "h2") // gRPC has its own queue, so that devices cannot starve it.
 		if err := h.conn.socket.awaitHandshakeTurn(offersHTTP2); err != nil {
 			return err
 		}
@@ -138,21 +138,21 @@ func (h *handshakeHooks) unwrapSession(ticket []byte, state tls.ConnectionState)
 	session, err := unwrap(ticket, state)
 	if session != nil && h.secrets != nil && state.Version == tls.VersionTLS12 {
 		h.secrets.readMasterFrom(session)
-		h.secrets.recoverMaster()
+		h.secrets.fallBackToEncodedMaster()
 	}
 	return session, err
 }
 
-// callBeforeFull calls beforeFull at most once, and always returns the result of that call.
-func (h *handshakeHooks) callBeforeFull() error {
-	if h.beforeFull != nil && !h.beforeFullCalled {
-		h.beforeFullCalled, h.beforeFullErr = true, h.beforeFull()
+// callBeforeFullHandshake calls beforeFullHandshake at most once, and always returns the result of that call.
+func (h *handshakeHooks) callBeforeFullHandshake() error {
+	if h.beforeFullHandshake != nil && !h.beforeFullCalled {
+		h.beforeFullCalled, h.beforeFullErr = true, h.beforeFullHandshake()
 	}
 	return h.beforeFullErr
 }
 
-// mayResume reports whether the client could resume a session, according to its ClientHello. If not, beforeFull is called before anything
-// is computed. Otherwise the ticket may still be unknown or forged, so a [hookedKey] calls beforeFull when the private key is used.
+// mayResume reports whether the client could resume a session, according to its ClientHello. The ticket may still be unknown or forged,
+// so a [hookedKey] also calls beforeFullHandshake when the private key is used.
 func mayResume(hello *tls.ClientHelloInfo, config *tls.Config) bool {
 	const sessionTicket, preSharedKey = 35, 41 // RFC 5077 and 8446; a sessionTicket extension may be empty
 	if slices.Contains(hello.Extensions, preSharedKey) {
@@ -182,9 +182,9 @@ type hookedKey struct {
 	hooks *handshakeHooks
 }
 
-// prepare calls beforeFull. If the key is slow, it also tells the event loop, so that the signature does not hold up other loops.
+// prepare calls beforeFullHandshake. If the key is slow, it also has another thread poll for the other event loops.
 func (k hookedKey) prepare() error {
-	if err := k.hooks.callBeforeFull(); err != nil {
+	if err := k.hooks.callBeforeFullHandshake(); err != nil {
 		return err
 	}
 	if isSlow(k.Public()) {

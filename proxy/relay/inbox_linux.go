@@ -7,25 +7,25 @@ const maxIdleInbox = 256
 // with a pair makes the loop start relaying that pair, unless close or detach is set.
 type message struct {
 	pair           *loopPair
-	leftOver       *[2]leftOver    // for each side, bytes that were received already; nil for none
-	registered     [2]bool         // sides whose sockets the loop watches already
-	epollUnchanged [2]bool         // sides for which epoll needs no change; see inheritSlot
-	postponed      postponedProbes // TCP keepalive settings that the endpoint's socket still lacks
-	wasRelayed     bool            // the pair was relayed before, possibly by the previous process, so its idle time continues
+	leftOver       *[2]leftOver       // for each side, bytes that were received already; nil for none
+	registered     [2]bool            // sides whose sockets are in the loop's epoll instance already
+	epollUnchanged [2]bool            // registered sides that do not even need EPOLL_CTL_MOD
+	keepAlive      postponedKeepAlive // still to be applied to the endpoint's socket
+	wasRelayed     bool               // the pair was relayed before, so its idle time continues
 	close          bool
 	graceful       *gracefulClose // with close: nil closes the pair at once
-	detach         *detachRequest // nil unless the pair is to be detached
+	detach         *detachRequest // take the pair out of the loop, for an upgrade or a live move
 	abandon        bool           // with close: close the sockets of a detached pair without sending anything
 
 	call  func()     // a function to call in the loop
-	group *loopGroup // if set, run is called as an event of this group
+	group *loopGroup // if set, run belongs to this group of streams
+	run   func()     // with group: a function from Group.Do; with conn: its setup
 
-	// For a coroutine:
-	conn        *Conn
-	run         func() // the setup of conn, to be started as a coroutine
-	abort       bool   // end the waits of conn's coroutine
-	outsideDone bool   // the work that conn's coroutine started with runOutside has finished
-	wake        bool   // resume conn's coroutine, if it has one
+	// For the coroutine that runs the setup of conn:
+	conn          *Conn
+	abort         bool // end its waits
+	goroutineDone bool // its runInGoroutine has finished
+	wake          bool // resume it, if there is one
 }
 
 // post sends a message to the loop, and wakes the loop if it sleeps. It returns false if the loop has ended or is about to.
@@ -62,7 +62,8 @@ func (l *loop) prepareSleep() bool {
 	return l.asleep
 }
 
-// readInbox handles the next messages. It reports whether the loop has to end.
+// readInbox handles a limited number of messages, and reports whether the loop has to end. When a batch is used up, it swaps that buffer
+// with the inbox.
 func (l *loop) readInbox() (end bool) {
 	if len(l.unhandled) == 0 {
 		if cap(l.inboxBatch) > maxIdleInbox {
@@ -75,7 +76,7 @@ func (l *loop) readInbox() (end bool) {
 		l.mu.Unlock()
 		l.unhandled = l.inboxBatch
 	}
-	messages := takeFirst(&l.unhandled, perTurn)
+	messages := takeFirst(&l.unhandled, maxItemsPerTurn)
 	for i := range messages {
 		m := &messages[i]
 		switch {
@@ -88,10 +89,10 @@ func (l *loop) readInbox() (end bool) {
 			l.startOrQueueSetup(m.conn, m.run)
 		case m.abort:
 			l.abortSetup(m.conn)
-		case m.outsideDone:
-			l.outsideDone(m.conn)
+		case m.goroutineDone:
+			l.goroutineDone(m.conn)
 		case m.wake:
-			if co := m.conn.socket.coroutine; co != nil && co.run != nil {
+			if co := m.conn.socket.coroutine; co != nil && co.hasSetup() {
 				co.makeRunnable()
 			}
 		case m.detach != nil:
@@ -104,7 +105,7 @@ func (l *loop) readInbox() (end bool) {
 		case m.abandon:
 			m.pair.finish()
 		case m.pair.detached:
-			m.pair.closeDetached(m.graceful)
+			m.pair.deferClose(m.graceful)
 		case m.graceful != nil:
 			m.pair.startGraceful(m.graceful)
 		default:

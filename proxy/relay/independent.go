@@ -17,25 +17,26 @@ import (
 // Call Independent from the function given to [Relay.Go]. c must be a connection that [Relay.Add] would accept. Afterwards the caller may
 // only close c. After an error c is closed.
 func Independent(c net.Conn) (net.Conn, error) {
-	e, ok := unwrapConn(c)
+	layers, ok := unwrapConn(c)
 	if !ok {
 		return nil, errNotRelayConn
 	}
-	if err := e.conn.leaveLoop(); err != nil {
+	if err := layers.conn.leaveLoop(); err != nil {
 		return nil, err
 	}
-	e.conn.independent, e.conn.handshake = true, nil
+	layers.conn.independent, layers.conn.tlsObserver = true, nil
 	switch {
-	case e.switched != nil:
-		return &independentTLS{TLS: e.switched}, nil
-	case e.std != nil:
-		return e.std, nil
+	case layers.ownTLS != nil:
+		return &independentTLS{TLS: layers.ownTLS}, nil
+	case layers.stdTLS != nil:
+		return layers.stdTLS, nil
 	}
-	return e.conn, nil
+	return layers.conn, nil
 }
 
-// Dependent reverses [Independent]. unread has the bytes that were read from c but not used. Dependent takes ownership of c and unread.
-// The first result replaces c, and the second is the underlying TCP connection, for [Relay.Go]. After an error c is closed.
+// Dependent reverses [Independent]: c goes back to its event loop, if it had one. unread has the bytes that were read from c but not used.
+// Dependent takes ownership of c and unread. The first result replaces c, and the second is the underlying TCP connection, for [Relay.Go].
+// After an error c is closed.
 func Dependent(c net.Conn, unread []byte) (net.Conn, *Conn, error) {
 	if t, ok := c.(*independentTLS); ok {
 		plain, err := t.release()
@@ -45,17 +46,17 @@ func Dependent(c net.Conn, unread []byte) (net.Conn, *Conn, error) {
 		}
 		c = plain
 	}
-	e, ok := unwrapConn(c)
+	layers, ok := unwrapConn(c)
 	if !ok {
 		return nil, nil, errNotRelayConn
 	}
-	if err := e.conn.joinLoop(); err != nil {
-		e.conn.Close()
+	if err := layers.conn.joinLoop(); err != nil {
+		layers.conn.Close()
 		return nil, nil, err
 	}
-	e.conn.independent = false
+	layers.conn.independent = false
 	c.(interface{ Unread([]byte) }).Unread(unread)
-	return c, e.conn, nil
+	return c, layers.conn, nil
 }
 
 const (
@@ -75,7 +76,7 @@ type independentTLS struct {
 	opened   []byte // the buffer for decrypted bytes; TLS.plain is its unread tail
 
 	writing        sync.Mutex // held from the encryption of a record until it is sent, so that records leave in order
-	mu             sync.Mutex // guards rec, replies, sendingReplies and released; taken after writing
+	mu             sync.Mutex // guards TLS.rec and the fields below; lock order: writing, then mu
 	replies        []byte     // TLS's own responses, such as to a key update; they are sent before other records
 	sendingReplies bool       // sendReplies is running
 
@@ -86,7 +87,7 @@ type independentTLS struct {
 func (t *independentTLS) release() (*TLS, error) {
 	t.writing.Lock()
 	defer t.writing.Unlock()
-	if err := t.send(func(b []byte) []byte { return b }); err != nil {
+	if err := t.send(onlyReplies); err != nil {
 		return nil, err
 	}
 	t.mu.Lock()
@@ -137,7 +138,7 @@ func (t *independentTLS) open(b []byte) {
 
 func (t *independentTLS) sendReplies() {
 	for more := true; more; {
-		_, err := t.Write(nil)
+		_, err := t.Write(nil) // sends only the replies
 		t.mu.Lock()
 		more = err == nil && len(t.replies) > 0
 		t.sendingReplies = more
@@ -165,6 +166,8 @@ func (t *independentTLS) Write(p []byte) (n int, err error) {
 		}
 	}
 }
+
+func onlyReplies(replies []byte) []byte { return replies }
 
 // send sends the replies, and what seal appends to them. The caller holds t.writing.
 func (t *independentTLS) send(seal func([]byte) []byte) error {
@@ -197,7 +200,7 @@ func (t *independentTLS) CloseWrite() error {
 	return t.Conn.CloseWrite()
 }
 
-// Close sends close_notify, unless a write is under way.
+// Close closes the connection. It first sends close_notify, unless a write is under way.
 func (t *independentTLS) Close() (err error) {
 	defer func() { err = t.Conn.Close() }() // deferred, so that it also runs after a panic
 	if t.writing.TryLock() {

@@ -13,7 +13,7 @@ const independentUnsent = 128 << 10
 
 // leaveLoop moves the socket from its event loop to Go's netpoller. On error the socket is closed.
 func (c *Conn) leaveLoop() error {
-	if c.tcp != nil {
+	if !c.inLoop() {
 		return nil
 	}
 	s := &c.socket

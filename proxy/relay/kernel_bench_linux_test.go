@@ -74,12 +74,12 @@ func measureKernel(b *testing.B, total map[string]time.Duration) {
 		rawWrite(fd, message)
 	}
 	measure("event", func(i int) {
-		if i%perTurn == 0 {
+		if i%maxItemsPerTurn == 0 {
 			l.poller.poll(0)
 		}
 	})
-	l.in.take(maxRead)
-	measure("read", func(i int) { rawRead(near[i], l.in) })
+	l.readBuffer.take(maxRead)
+	measure("read", func(i int) { rawRead(near[i], l.readBuffer) })
 	measure("write", func(i int) { rawWrite(near[i], message) })
 	measure("info", func(i int) { rawTCPInfo(near[i]) })
 
@@ -89,10 +89,10 @@ func measureKernel(b *testing.B, total map[string]time.Duration) {
 	defer unix.Close(channel[1])
 	rights := make([]byte, unix.CmsgSpace(8))
 	measure("pass", func(i int) {
-		must.Succeed(b, unix.Sendmsg(channel[0], l.in[:400], unix.UnixRights(near[i], far[i]), nil, 0))
-		_, size, _, _, err := unix.Recvmsg(channel[1], l.in[:8], rights, 0)
+		must.Succeed(b, unix.Sendmsg(channel[0], l.readBuffer[:400], unix.UnixRights(near[i], far[i]), nil, 0))
+		_, size, _, _, err := unix.Recvmsg(channel[1], l.readBuffer[:8], rights, 0)
 		must.Succeed(b, err)
-		rawRead(channel[1], l.in)
+		rawRead(channel[1], l.readBuffer)
 		messages, err := unix.ParseSocketControlMessage(rights[:size])
 		must.Succeed(b, err)
 		files, err := unix.ParseUnixRights(&messages[0])
@@ -104,7 +104,7 @@ func measureKernel(b *testing.B, total map[string]time.Duration) {
 
 	measure("shutdown", func(i int) { rawShutdown(near[i]) })
 	for _, fd := range far {
-		rawRead(fd, l.in)
+		rawRead(fd, l.readBuffer)
 		rawClose(fd)
 	}
 	measure("close", func(i int) { rawClose(near[i]) })

@@ -16,21 +16,22 @@ const (
 // kernel reset the connection. A peer that sends its whole request before it reads would then never see the response (RFC 9112 section
 // 9.6).
 //
-// c is a connection that is being set up, or one from [Independent]. Afterwards the caller may only close it. TLS records are not
-// decrypted, so the memory does not depend on what the peer sends.
+// c is a connection that is being set up, or that [Independent] has returned. Afterwards the caller may only close it.
+// TLS records are not decrypted, so the peer cannot increase the memory use.
 func Linger(c net.Conn) {
 	underlying := c
 	if t, ok := c.(*independentTLS); ok {
 		underlying = t.TLS
 	}
-	e, ok := unwrapConn(underlying)
+	layers, ok := unwrapConn(underlying)
 	if !ok {
 		return
 	}
 	c.(interface{ CloseWrite() error }).CloseWrite() // With TLS, this sends close_notify. It may have been called before.
-	e.conn.CloseWrite()
-	discard := e.conn.socket.discard
-	if tcp := e.conn.tcp; tcp != nil {
+	layers.conn.CloseWrite()                         // FIN
+	discard := layers.conn.socket.discard
+	if !layers.conn.inLoop() {
+		tcp := layers.conn.tcp
 		buf := make([]byte, 4<<10)
 		discard = func() error {
 			_, err := tcp.Read(buf)
@@ -38,7 +39,7 @@ func Linger(c net.Conn) {
 		}
 	}
 	for deadline := time.Now().Add(MaxLinger); time.Now().Before(deadline); {
-		e.conn.SetReadDeadline(time.Now().Add(min(lingerSilence, time.Until(deadline))))
+		layers.conn.SetReadDeadline(time.Now().Add(min(lingerSilence, time.Until(deadline))))
 		if discard() != nil {
 			return
 		}

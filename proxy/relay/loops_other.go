@@ -34,12 +34,11 @@ func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, 
 	return r.addPortable(c, u, o, done), nil
 }
 
-// loopPair is a pair in an event loop.
 type loopPair struct{}
 
-func (*loopPair) resume()             {}
-func (*loopPair) release()            {}
-func (*loopPair) closeSockets(Reason) {}
+func (*loopPair) resume()        {}
+func (*loopPair) release()       {}
+func (*loopPair) abandon(Reason) {}
 
 func (*loopPair) split(Group, [2]func(Stream) Handler) {}
 
@@ -62,7 +61,6 @@ func (*socket) file() (*os.File, error)                    { return nil, errors.
 func (*socket) pause(time.Duration) bool                   { return false }
 func (*socket) waitForWake() error                         { return errors.ErrUnsupported }
 
-// socket is the part of a Conn that event loops use.
 type socket struct {
 	loop                        *loop
 	fd                          int
@@ -85,10 +83,10 @@ func (*socket) acknowledge()                                    {}
 func (*socket) closeWrite() error                               { return errors.ErrUnsupported }
 func (*socket) deadlineTick(time.Time) int64                    { return 0 }
 func (*socket) beginLongWork()                                  {}
-func (*socket) waits() Waits                                    { return Waits{} }
+func (*socket) waitTimes() Waits                                { return Waits{} }
 func (*socket) local() netip.AddrPort                           { return netip.AddrPort{} }
 
-func (*socket) dialOutside(func(context.Context) (*Conn, error)) (*Conn, error) {
+func (*socket) dialInGoroutine(func(context.Context) (*Conn, error)) (*Conn, error) {
 	return nil, errors.ErrUnsupported
 }
 

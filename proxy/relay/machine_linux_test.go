@@ -105,10 +105,10 @@ func (m *Machine) Connect(n int, add func(loop int)) {
 			n--
 			m.calls += acceptCost
 			r.budget.AddStarting(1)
-			c := m.cores[r.chooseForCoroutine(storm).index]
+			c := m.cores[r.chooseLoopForSetup(storm).index]
 			c.coroutines = append(c.coroutines, func() {
 				m.calls += setupTime
-				add(r.chooseAfterSetup(c.loop).index)
+				add(r.chooseLoopAfterSetup(c.loop).index)
 				c.loop.setups.Add(-1)
 				r.budget.AddStarting(-1)
 			})
@@ -213,7 +213,7 @@ func (c *core) hasWork() bool {
 }
 
 func (c *core) turn() {
-	var buffer [perTurn]unix.EpollEvent
+	var buffer [maxItemsPerTurn]unix.EpollEvent
 	events := buffer[:0]
 	for _, fd := range takeFirst(&c.ready, len(buffer)) {
 		if s := c.socket(int(fd)); s.core == c {

@@ -181,7 +181,7 @@ func BenchmarkCount(b *testing.B) {
 			var c Counters
 			var loops atomic.Int32
 			b.RunParallel(func(pb *testing.PB) {
-				part := partOf(int(loops.Add(1)))
+				part := counterShard(int(loops.Add(1)))
 				for pb.Next() {
 					if counted {
 						c.addMessages(part, client, 1)

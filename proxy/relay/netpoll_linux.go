@@ -13,7 +13,7 @@ import (
 
 // This file has Read and Write for connections that a goroutine serves instead of an event loop, such as HTTP connections. They behave like
 // the methods of net.TCPConn. But they use raw system calls, because an ordinary one wakes sysmon, the Go runtime's monitor thread, which
-// costs CPU time; see pace_linux.go.
+// costs CPU time; see pace_linux.go. The race detector cannot see raw system calls, hence the build constraint.
 
 func (c *Conn) readPolled(p []byte) (int, error) {
 	if len(p) == 0 {
@@ -36,12 +36,9 @@ func (c *Conn) readPolled(p []byte) (int, error) {
 	return got.n, err
 }
 
-// In a fast transfer, a goroutine's reads may never block. If it occupies the netpoller's thread or the last free processor (P), it holds
-// up all event loops that wait in the netpoller; see poller_linux.go. So it yields after yieldAfter reads in a row, about once a
-// millisecond.
-//
-// The loops can still be delayed if other programs keep the kernel from running that thread. Always waiting directly in epoll would avoid
-// that delay. But even idle loops would then keep their processors, and leave only two for all HTTP traffic of a large host.
+// In a fast transfer, a goroutine's reads may never block. It may then occupy the thread that last polled the network, or the last free
+// processor (P). That holds up all event loops that wait in the netpoller; see poller_linux.go. So the goroutine yields after yieldAfter
+// reads in a row, about once a millisecond. Other programs can still delay the loops by keeping that thread from running.
 const yieldAfter = 32
 
 func (c *Conn) countRead(err error) {

@@ -15,8 +15,8 @@ type TCP struct {
 	// window closed. For unanswered keepalive probes, it counts from the beginning of the silence. Event loops suspend it for a client that
 	// has closed its window but seems alive.
 	UserTimeout time.Duration
-	// ProbeFor is how long unanswered probes continue after KeepAlive before the connection is dropped, unless there is a UserTimeout. Zero
-	// means as long as KeepAlive, but at most a minute.
+	// ProbeFor is how long unanswered probes continue after KeepAlive before the connection is dropped. Zero means as long as KeepAlive, but
+	// at most a minute. With a UserTimeout, it can affect only the interval between probes.
 	ProbeFor time.Duration
 }
 
@@ -39,35 +39,37 @@ const (
 	maxProbes = 127
 )
 
-// probes is a schedule of keepalive probes, in seconds.
-type probes struct {
+// probeSchedule times the keepalive probes, in seconds.
+type probeSchedule struct {
 	idle     int // the silence before the first probe
 	interval int
 	count    int // how many may remain unanswered; the kernel ignores it if there is a user timeout
 }
 
 // fixedProbes returns the schedule without jitter, which all accepted sockets inherit from their listening socket.
-func (t TCP) fixedProbes() probes { return t.probes(func(longest int) int { return longest }) }
+func (t TCP) fixedProbes() probeSchedule { return t.schedule(func(longest int) int { return longest }) }
 
 // jitteredProbes returns a schedule for one socket, with times that are randomly shortened by up to half.
 //
 // Linux rounds long timers, so without jitter it would probe many connections in one burst. Loopback and veth devices drop the part of a
 // burst that exceeds net.core.netdev_max_backlog. The retries would come in a burst too, and be dropped again.
-func (t TCP) jitteredProbes() probes {
-	return t.probes(func(longest int) int { return longest - rand.IntN(longest/2+1) })
+func (t TCP) jitteredProbes() probeSchedule {
+	return t.schedule(func(longest int) int { return longest - rand.IntN(longest/2+1) })
 }
 
-// probes returns a schedule that drops a silent peer after maxSilence. jitter takes a time in seconds, and returns it or a shorter time.
-func (t TCP) probes(jitter func(longest int) int) probes {
+// schedule drops a silent peer after maxSilence. jitter takes a time in seconds, and returns it or a shorter time.
+func (t TCP) schedule(jitter func(longest int) int) probeSchedule {
 	idle := jitter(seconds(t.KeepAlive))
 	probingTime := max(seconds(t.maxSilence())-idle, 1)
+	// With a user timeout, the kernel gives up at the first probe that is due after it (tcp_keepalive_timer). This interval makes a probe
+	// due at most two seconds after probingTime.
 	interval := divideUp(probingTime, minProbes)
-	// With a user timeout the kernel gives up at the first probe that is due after it (tcp_keepalive_timer), so the interval must divide
-	// probingTime. Without a user timeout any interval works, because the count is chosen to match.
-	if t.UserTimeout == 0 {
-		interval = max(jitter(min(interval, seconds(t.KeepAlive))), divideUp(probingTime, maxProbes))
+	if t.UserTimeout == 0 { // Any interval works, because the count is chosen to match.
+		longest := min(interval, seconds(t.KeepAlive))
+		shortest := divideUp(probingTime, maxProbes)
+		interval = max(jitter(longest), shortest)
 	}
-	return probes{idle: idle, interval: interval, count: max(divideUp(probingTime, interval), minProbes)}
+	return probeSchedule{idle: idle, interval: interval, count: max(divideUp(probingTime, interval), minProbes)}
 }
 
 // maxSilence returns how long a peer that answers no probe is kept.

@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file sets socket options. "Probes" are TCP keepalive probes, and the "user timeout" is TCP_USER_TIMEOUT.
+// "Probes" are TCP keepalive probes, and the "user timeout" is TCP_USER_TIMEOUT.
 
 // By default, connect tries all even source ports before the first odd one, which takes more than a millisecond once they are in use. If
 // IP_LOCAL_PORT_RANGE is set, Linux 6.8 and later try all ports alike (__inet_hash_connect), also for IPv6. everyPort is a value for that
-// option that leaves the host's range as it is: no upper bound, and a lower bound of 1.
+// option that leaves the host's range as it is: no upper bound (the high 16 bits), and a lower bound of 1.
 const everyPort = 1
 
 // prepare sets the options of a new socket with as few system calls as possible, since every connection pays for
@@ -22,7 +22,7 @@ const everyPort = 1
 func (o *DialOptions) prepare(fd int) {
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
 	rawSetInt(fd, unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, everyPort) // mqedge doctor warns of kernels that ignore it
-	o.TCP.startProbes(fd)
+	o.TCP.enableKeepAlive(fd)
 	if o.TCP.UserTimeout > 0 {
 		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, milliseconds(o.TCP.UserTimeout))
 	}
@@ -32,14 +32,13 @@ func (o *DialOptions) prepare(fd int) {
 	}
 }
 
-// startProbes turns TCP keepalive on for a socket, unless t.KeepAlive is 0.
-func (t TCP) startProbes(fd int) {
+func (t TCP) enableKeepAlive(fd int) {
 	if t.KeepAlive > 0 {
-		t.setProbes(fd, t.jitteredProbes())
+		t.setSchedule(fd, t.jitteredProbes())
 	}
 }
 
-func (t TCP) setProbes(fd int, p probes) {
+func (t TCP) setSchedule(fd int, p probeSchedule) {
 	rawSetInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, p.interval)
 	if t.UserTimeout == 0 { // With a user timeout, the kernel ignores TCP_KEEPCNT.
@@ -48,9 +47,9 @@ func (t TCP) setProbes(fd int, p probes) {
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, p.idle) // This comes last, because it may make the timer fire at once.
 }
 
-// adjustProbes is like startProbes, but leaves a socket alone if its idle time is already one that jitteredProbes could choose. Setting the
+// updateKeepAlive is like enableKeepAlive, but leaves a socket alone if jitteredProbes could have chosen its idle time. Setting the
 // options again would send an extra probe.
-func (t TCP) adjustProbes(fd int) {
+func (t TCP) updateKeepAlive(fd int) {
 	if t.KeepAlive == 0 {
 		return
 	}
@@ -59,25 +58,24 @@ func (t TCP) adjustProbes(fd int) {
 	if suits := longest/2 <= idle && idle <= longest; err != nil || suits {
 		return
 	}
-	// The socket may have sent frequent probes so far, and the kernel still counts the unanswered ones. Raise the limit by that count, or the
-	// connection could time out too early.
+	// The kernel still counts the unanswered probes of the old schedule. Add them to TCP_KEEPCNT, or the connection could time out too early.
 	p := t.jitteredProbes()
 	p.count = min(p.count+acksOf(fd).Unanswered, maxProbes)
-	t.setProbes(fd, p)
+	t.setSchedule(fd, p)
 }
 
 // Adopt applies t to a socket that was inherited in an upgrade of mqedge. It does nothing if t has a user timeout. It removes two
-// leftovers: the user timeout that older versions set by default, possibly many upgrades ago, and the frequent probes with which the
-// previous process tested the endpoint.
+// leftovers: the user timeout that older versions set by default, possibly many upgrades ago, and the short keepalive that
+// [ProbeEndpoints] sets for an endpoint that seems to have vanished.
 func (t TCP) Adopt(fd int) {
 	if t.UserTimeout > 0 {
 		return
 	}
 	if inherited, err := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT); err != nil || inherited == 0 {
-		t.adjustProbes(fd)
+		t.updateKeepAlive(fd)
 		return
 	}
-	t.startProbes(fd) // Without the user timeout, the kernel uses TCP_KEEPCNT.
+	t.enableKeepAlive(fd) // Without the user timeout, the kernel uses TCP_KEEPCNT.
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, 0)
 }
 

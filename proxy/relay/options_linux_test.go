@@ -282,11 +282,11 @@ func TestAFasterScheduleOfProbesIsAsPatientAndEndsWithAHandover(t *testing.T) {
 	defer unix.Close(fd)
 	c := &Conn{socket: socket{fd: fd}}
 	before := optionsOf(t, c)
-	TCP{ProbeFor: 15 * time.Minute}.adjustProbes(fd)
+	TCP{ProbeFor: 15 * time.Minute}.updateKeepAlive(fd)
 	if got := optionsOf(t, c); got != before {
 		t.Errorf("without a keepalive: %+v", got)
 	}
-	TCP{KeepAlive: 14 * time.Second, ProbeFor: 15 * time.Minute}.adjustProbes(fd)
+	TCP{KeepAlive: 14 * time.Second, ProbeFor: 15 * time.Minute}.updateKeepAlive(fd)
 	if got := optionsOf(t, c); got.idle > 14 || got.interval > 14 || got.interval*got.count < 900 {
 		t.Errorf("the faster schedule: %+v", got)
 	}

@@ -35,7 +35,7 @@ func TestEverySpreadScheduleGivesUpAtTheConfiguredTime(t *testing.T) {
 func TestProbesAndTheirRepetitionsAreSpread(t *testing.T) {
 	const connections = 100_000
 	tcp := TCP{KeepAlive: 30 * time.Second, ProbeFor: 15 * time.Minute}
-	first, together := make(map[int]int), make(map[probes]int)
+	first, together := make(map[int]int), make(map[probeSchedule]int)
 	for range connections {
 		p := tcp.jitteredProbes()
 		first[p.idle]++

@@ -10,15 +10,18 @@ import (
 
 // backlog holds what a socket has not accepted yet. Until it is empty, the other side is not read (backpressure).
 type backlog struct {
-	pending   []byte
-	pipe      *pipe  // nil unless data is spliced
-	uncounted uint64 // bytes of payload that are not counted as sent yet
-	charged   int32  // bytes charged to the memory budget for pending
+	pending          []byte
+	pipe             *pipe  // nil unless data is spliced
+	uncountedPayload uint64 // bytes that are not counted as sent yet, although some may have been sent
+	charged          int32  // bytes charged to the memory budget for pending
 }
 
 // maxBacklog limits the TLS replies that pile up for a peer that requests key updates (RFC 8446 section 4.6.3) and never reads. Payload
 // never reaches the limit, because of the backpressure.
 const maxBacklog = 4 * maxRead
+
+// noPayload is the payload size of TLS's own records, such as alerts.
+const noPayload = 0
 
 // blocked reports whether the socket has not accepted everything yet.
 func (s *side) blocked() bool {
@@ -34,50 +37,50 @@ func (p *loopPair) countSent(s *side, n uint64) {
 	}
 	p.toClient.Add(n)
 	if c := p.options.counters; c != nil {
-		c.ToClient.addTo(partOf(p.owner().index), n)
+		c.ToClient.addTo(counterShard(p.owner().index), n)
 	}
 }
 
-// countWritten counts the payload in the backlog as sent. unsent is how many bytes at its end must remain uncounted.
-func (p *loopPair) countWritten(s *side, unsent int) {
+// countBacklogSentExcept counts the backlog's payload as sent, except for its last unsent bytes.
+func (p *loopPair) countBacklogSentExcept(s *side, unsent int) {
 	b := s.backlog
-	if b == nil || b.uncounted <= uint64(unsent) {
+	if b == nil || b.uncountedPayload <= uint64(unsent) {
 		return
 	}
-	n := b.uncounted - uint64(unsent)
-	b.uncounted -= n
+	n := b.uncountedPayload - uint64(unsent)
+	b.uncountedPayload -= n
 	p.countSent(s, n)
 }
 
-// sendStaged writes the TLS records in loop.staged to s. payload is the number of plaintext bytes in them.
-func (p *loopPair) sendStaged(s *side, payload uint64) {
+// sendEncrypted writes the TLS records in loop.encrypted to s. payload is the number of plaintext bytes in them.
+func (p *loopPair) sendEncrypted(s *side, payload uint64) {
 	l := p.owner()
-	p.write(s, l.staged, payload)
-	if cap(l.staged) > 2*maxRead {
-		l.staged = nil
+	p.write(s, l.encrypted, payload)
+	if cap(l.encrypted) > 2*maxRead {
+		l.encrypted = nil
 	}
-	l.staged = l.staged[:0]
+	l.encrypted = l.encrypted[:0]
 }
 
 // sendCloseNotify sends the TLS alert close_notify to s, and reports whether the kernel was told to hold it back (MSG_MORE).
 //
-// A held alert leaves in one packet with the FIN. That saves a reset, because a device that has closed its socket answers each packet with
-// one. If the pair is being aborted, the alert is sent at once, because there may be no FIN.
+// A held alert leaves in one packet with the FIN. A device that has closed its socket then sends one RST instead of two. If the pair is
+// being aborted, the alert is sent at once, because there may be no FIN.
 func (p *loopPair) sendCloseNotify(s *side) (heldBack bool) {
 	l := p.owner()
 	s.closeNotifySent = true
 	s.tls.closeNotify(l)
 	if aborted := p.forwardingEnded && s.readEnded; aborted {
-		p.sendStaged(s, 0)
+		p.sendEncrypted(s, noPayload)
 		return false
 	}
-	p.writeWithFlags(s, l.staged, 0, unix.MSG_MORE)
-	l.staged = l.staged[:0]
+	p.writeWithFlags(s, l.encrypted, noPayload, unix.MSG_MORE)
+	l.encrypted = l.encrypted[:0]
 	return true
 }
 
 // write sends b, and adds the rest to the backlog if the socket is full. payload is how many bytes of b count as payload.
-func (p *loopPair) write(s *side, b []byte, payload uint64) { p.writeWithFlags(s, b, payload, 0) }
+func (p *loopPair) write(s *side, b []byte, payload uint64) { p.writeWithFlags(s, b, payload, noFlags) }
 
 // writeWithFlags is write with flags of send(2). They do not apply to what has to wait in the backlog.
 func (p *loopPair) writeWithFlags(s *side, b []byte, payload uint64, flags uintptr) {
@@ -103,8 +106,8 @@ func (p *loopPair) writeWithFlags(s *side, b []byte, payload uint64, flags uintp
 		return
 	}
 	s.backlog.pending = append(s.backlog.pending, b...)
-	s.backlog.uncounted += payload
-	p.owner().charge(&s.backlog.charged, cap(s.backlog.pending))
+	s.backlog.uncountedPayload += payload
+	p.owner().setCharge(&s.backlog.charged, cap(s.backlog.pending))
 	p.watchWritable(s)
 }
 
@@ -116,7 +119,7 @@ func (p *loopPair) watchWritable(s *side) {
 		return
 	}
 	p.watchWrites[i] = true
-	if err := p.owner().watch(unix.EPOLL_CTL_MOD, int(s.fd), true, p.slot, i); err != nil {
+	if err := p.owner().watch(unix.EPOLL_CTL_MOD, int(s.fd), withWriteEvents, p.slot, i); err != nil {
 		p.writeFailed(s, os.NewSyscallError("epoll_ctl", err))
 	}
 }
@@ -134,14 +137,14 @@ func (p *loopPair) flush(s *side) {
 		p.drainPipe(s)
 		return
 	}
-	n, err := p.owner().kernel.writeSome(int(s.fd), b.pending, 0)
+	n, err := p.owner().kernel.writeSome(int(s.fd), b.pending, noFlags)
 	if err != nil {
 		p.writeFailed(s, err)
 		return
 	}
 	if b.pending = b.pending[n:]; len(b.pending) == 0 {
-		p.countWritten(s, 0)
-		p.owner().charge(&b.charged, 0)
+		p.countBacklogSentExcept(s, 0)
+		p.owner().releaseCharge(&b.charged)
 		s.backlog = nil // an idle pair holds no buffer
 	}
 }
@@ -168,10 +171,10 @@ func writeSome(fd int, b []byte, flags uintptr) (n int, err error) {
 
 // writeFailed drops all output to s. What s has already sent is still forwarded, and the other side can still be closed normally.
 func (p *loopPair) writeFailed(s *side, err error) {
-	p.setEnding(ending{reason: resetBy(int(p.indexOf(s))), err: err, silence: p.silences()})
+	p.setEnding(ending{reason: resetBy(int(p.indexOf(s))), err: err, silence: p.timeSinceInput()})
 	if b := s.backlog; b != nil {
 		p.owner().returnPipe(b.pipe)
-		p.owner().charge(&b.charged, 0)
+		p.owner().releaseCharge(&b.charged)
 	}
 	s.broken, s.writeEnded, s.backlog = true, true, nil // the backlog is not counted, since it may not have arrived
 	p.lingerFor(int32(timeoutTicks(p.owner().relay.grace.afterError)))

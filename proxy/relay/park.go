@@ -15,7 +15,7 @@ const parkInterval = time.Second
 // call it. It may return nil spuriously, so the caller has to check its condition. After [Conn.Abort] it returns net.ErrClosed. The
 // deadlines of c do not apply.
 func (c *Conn) Park() error {
-	if c.tcp == nil {
+	if c.inLoop() {
 		return c.socket.park()
 	}
 	t := time.NewTimer(parkInterval)

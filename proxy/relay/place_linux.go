@@ -7,32 +7,32 @@ import (
 	"time"
 )
 
-// This file decides which event loop carries a connection. A pair is a relayed client with its endpoint, a setup is the code that runs for
-// a connection before it is relayed, and a tick is 100 ms.
+// This file decides which event loop carries a connection. A pair is a relayed client with its endpoint. A setup is the coroutine that
+// runs for a connection before it is relayed. A tick is 100 ms.
 //
 // With small messages, most of the CPU time goes into waking up. One loop that is awake anyway carries such messages more cheaply than two
-// loops that sleep in between. So the loops are filled in order: on a calm edge with 3,000 devices, the first loop has 2,048 pairs, the
+// loops that sleep in between. So the loops are filled in order: with 3,000 quiet devices, the first loop has 2,048 pairs, the
 // second loop has the rest, and any further loops sleep.
 //
 // The load alone would be a bad guide, because idle connections add no load until the broker sends to all of them at once. So the number of
 // pairs counts as well as the load.
 
 const (
-	// gatherPairs is how many pairs a loop gets before the next loop is used. Sending a message to that many pairs takes about 50 ms.
-	gatherPairs = 2048
+	// pairsBeforeSpreading is how many pairs a loop gets before the next loop is used. A message to all of them takes about 50 ms.
+	pairsBeforeSpreading = 2048
 	// setupsBeforeSpreading is how many setups may run in a loop before new setups go to the loop with the fewest. The load cannot be used
 	// for this, because it describes the last tick, and so rises too late when many clients connect at once.
 	setupsBeforeSpreading = 16
 
-	// A load is the share of a tick that a loop has spent on pairs and streams, in thousandths.
+	// A load is the share of a tick that a loop has spent on connections after their setup, in thousandths.
 	spareLoad = 500 // Below this load, a loop takes pairs from other loops.
 	busyLoad  = 600 // From this load on, a loop gets no new pairs while a different loop has less to do.
 	fullLoad  = 850 // From this load on, a loop gives pairs away.
 
 	// maxShed is how many pairs a loop gives away in one tick. Each pair costs two system calls in each of the two loops.
 	maxShed = 1024
-	// regatherTicks is how long an edge must have few pairs and little load before its pairs return to the first loop.
-	regatherTicks = int64(time.Second / tick)
+	// minCalmTicks is how long the relay must have few pairs and little load before its pairs return to the first loop.
+	minCalmTicks = int64(time.Second / tick)
 )
 
 // occupancy has the counters of a loop that other goroutines read to place each new connection. It has its own cache line, because the loop
@@ -40,9 +40,9 @@ const (
 type occupancy struct {
 	_            [cacheLine]byte
 	pairCount    atomic.Int32 // The number of pairs, including pairs that are detached or on their way here.
-	setups       atomic.Int32 // The number of coroutines that have a connection, or are about to get one.
-	load         atomic.Int32 // The share of the last tick that was spent on pairs and streams, in thousandths.
-	claimedUntil atomic.Int64 // The first tick at which a full loop may give work to this loop.
+	setups       atomic.Int32 // The setups that are running or about to start.
+	load         atomic.Int32 // During the last tick.
+	claimedUntil atomic.Int64 // Until this tick, full loops give this loop no pairs, because one of them has just done so.
 	_            [cacheLine]byte
 }
 
@@ -52,21 +52,21 @@ func (l *loop) countPairs(n int32) {
 	l.relay.livePairs.Add(int64(n))
 }
 
-// maxPairsPerLoop is a quarter more than the average, but at least gatherPairs. For example, with 40,000 pairs in four loops, it is 12,500.
-// The margin keeps ordinary connects and disconnects from causing transfers between loops.
+// maxPairsPerLoop is a quarter more than the average, but at least pairsBeforeSpreading. For example, with 40,000 pairs in four loops, it
+// is 12,500. The margin keeps ordinary connects and disconnects from causing transfers between loops.
 func (r *Relay) maxPairsPerLoop() int32 {
-	return max(gatherPairs, int32(r.livePairs.Load()*5/4/int64(len(r.loops))))
+	return max(pairsBeforeSpreading, int32(r.livePairs.Load()*5/4/int64(len(r.loops))))
 }
 
 // chooseBelow returns the loop that should get more pairs, among the loops whose load is below loadLimit. That is the first such loop
-// with fewer than gatherPairs pairs, or else the loop with the fewest pairs. The result is nil if every loop is too busy or has reached
-// maxPairsPerLoop.
+// with fewer than pairsBeforeSpreading pairs, or else the loop with the fewest pairs. The result is nil if every loop is too busy or has
+// reached maxPairsPerLoop.
 func (r *Relay) chooseBelow(loadLimit int32) (best *loop) {
 	fewest := r.maxPairsPerLoop()
 	for _, l := range r.loops {
 		switch n := l.pairCount.Load(); {
 		case l.load.Load() >= loadLimit:
-		case n < gatherPairs:
+		case n < pairsBeforeSpreading:
 			return l
 		case n < fewest:
 			best, fewest = l, n
@@ -89,9 +89,9 @@ func (r *Relay) choose() *loop {
 	return least
 }
 
-// chooseForCoroutine returns the loop for the setup of a connection, and counts the setup there. In a reconnect storm, it spreads the
+// chooseLoopForSetup returns the loop for the setup of a connection, and counts the setup there. In a reconnect storm, it spreads the
 // setups evenly from the start. Otherwise handshakes would keep the first loop from accepting connections, which it does for all loops.
-func (r *Relay) chooseForCoroutine(storm bool) *loop {
+func (r *Relay) chooseLoopForSetup(storm bool) *loop {
 	l := r.choose()
 	if storm || l.setups.Load() >= setupsBeforeSpreading {
 		for _, other := range r.loops {
@@ -104,10 +104,10 @@ func (r *Relay) chooseForCoroutine(storm bool) *loop {
 	return l
 }
 
-// chooseAfterSetup returns the loop for a pair that was set up in l, which may be nil. If there are more than gatherPairs connections,
-// the pair stays in l. The pairs of a reconnect storm are then spread as evenly as their handshakes were.
-func (r *Relay) chooseAfterSetup(l *loop) *loop {
-	if l == nil || r.Live()+r.budget.Starting() <= gatherPairs {
+// chooseLoopAfterSetup returns the loop for a pair that was set up in l, which may be nil. With more than pairsBeforeSpreading
+// connections, the pair stays in l. The pairs of a reconnect storm are then spread as evenly as their handshakes were.
+func (r *Relay) chooseLoopAfterSetup(l *loop) *loop {
+	if l == nil || r.Live()+r.budget.Starting() <= pairsBeforeSpreading {
 		return r.choose()
 	}
 	return r.prefer(l)
@@ -121,8 +121,8 @@ func (r *Relay) prefer(l *loop) *loop {
 	return r.choose()
 }
 
-// shedSurplus transfers idle pairs to a loop with spare capacity, if l exceeds maxPairsPerLoop. It is called once a tick.
-func (l *loop) shedSurplus() {
+// shedByPairCount transfers idle pairs to a loop with spare capacity, if l exceeds maxPairsPerLoop. It is called once a tick.
+func (l *loop) shedByPairCount() {
 	r := l.relay
 	n := l.pairCount.Load() - r.maxPairsPerLoop()
 	if n <= 0 {
@@ -130,20 +130,22 @@ func (l *loop) shedSurplus() {
 	}
 	to := r.chooseBelow(spareLoad)
 	if to != nil && to != l {
-		l.transferSome(min(n, r.maxPairsPerLoop()-to.pairCount.Load()), to, l.now-1)
+		previousTick := l.now - 1
+		l.transferSome(min(n, r.maxPairsPerLoop()-to.pairCount.Load()), to, previousTick)
 	}
 }
 
-// regather returns the pairs of l to the first loop, once the first loop could easily carry all pairs of the relay. Otherwise a single
-// burst would leave a small edge spread over several loops, which costs more wake-ups. It is called once a tick.
-func (l *loop) regather(elapsedTicks int64) {
+// returnPairsToFirstLoop moves the pairs of l once the first loop could easily carry all pairs of the relay. Otherwise a single burst
+// would leave a few pairs spread over several loops, which costs more wake-ups. It is called once a tick.
+func (l *loop) returnPairsToFirstLoop(elapsedTicks int64) {
 	r := l.relay
-	if l.index == 0 || l.pairCount.Load() == 0 || r.Live() > gatherPairs || r.totalLoad() >= spareLoad {
+	if l.index == 0 || l.pairCount.Load() == 0 || r.Live() > pairsBeforeSpreading || r.totalLoad() >= spareLoad {
 		l.calmFor = 0
 		return
 	}
-	if l.calmFor += elapsedTicks; l.calmFor >= regatherTicks {
-		l.transferSome(maxShed, r.loops[0], math.MaxInt64)
+	if l.calmFor += elapsedTicks; l.calmFor >= minCalmTicks {
+		const evenIfActive = math.MaxInt64
+		l.transferSome(maxShed, r.loops[0], evenIfActive)
 	}
 }
 
@@ -158,9 +160,9 @@ func (r *Relay) totalLoad() (sum int32) {
 // continues the search at the slot where the previous call stopped.
 func (l *loop) transferSome(n int32, to *loop, silentSince int64) {
 	n = min(n, maxShed)
-	for left := min(len(l.pairs), cheapPerTurn); left > 0 && n > 0; left-- {
-		l.lastShed = (l.lastShed + 1) % len(l.pairs)
-		if p := l.pairs[l.lastShed]; p != nil && int64(p.lastActive()) < silentSince {
+	for left := min(len(l.pairs), maxCheapItemsPerTurn); left > 0 && n > 0; left-- {
+		l.lastTransferSlot = (l.lastTransferSlot + 1) % len(l.pairs)
+		if p := l.pairs[l.lastTransferSlot]; p != nil && int64(p.lastActive()) < silentSince {
 			l.transfer(p, to)
 			n--
 		}
@@ -179,5 +181,5 @@ func (l *loop) transfer(p *loopPair, to *loop) {
 }
 
 func (l *loop) stats() LoopStats {
-	return LoopStats{Pairs: int(l.pairCount.Load()), Busy: time.Duration(l.worked.Load())}
+	return LoopStats{Pairs: int(l.pairCount.Load()), Busy: time.Duration(l.totalBusy.Load())}
 }

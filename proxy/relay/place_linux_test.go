@@ -64,7 +64,7 @@ func TestIdleConnectionsFillOneLoopAfterTheOtherAndThenAllEvenly(t *testing.T) {
 		m.trickle(2000)
 		m.expectSpread(2000, 0, 0)
 		m.trickle(1000)
-		m.expectSpread(gatherPairs, 3000-gatherPairs, 0)
+		m.expectSpread(pairsBeforeSpreading, 3000-pairsBeforeSpreading, 0)
 		m.trickle(6000)
 		if s := m.spread(); slices.Max(s)-slices.Min(s) > 4 {
 			t.Errorf("the loops have %v pairs", s)
@@ -101,7 +101,7 @@ func TestAdoptedPairsKeepTheirLoopUpToTheBound(t *testing.T) {
 		for range 5000 {
 			m.adopt(0)
 		}
-		m.expectSpread(gatherPairs, gatherPairs, 5000-2*gatherPairs, 100)
+		m.expectSpread(pairsBeforeSpreading, pairsBeforeSpreading, 5000-2*pairsBeforeSpreading, 100)
 	})
 }
 
@@ -159,7 +159,7 @@ func TestAPairThatGetsBytesWhileItWaitsForItsTimeoutLivesOn(t *testing.T) {
 	t.Parallel()
 	onMachine(t, 1, func(t *testing.T, m *rigged) {
 		m.idle = time.Second
-		for range 4 * perTurn {
+		for range 4 * maxItemsPerTurn {
 			m.adopt(0)
 		}
 		for len(m.Relay.loops[0].overdue) == 0 {
@@ -197,8 +197,8 @@ func TestLoopsShareNoCacheLineOfACounter(t *testing.T) {
 		m.Broadcast([]byte("all"))
 		m.Finish()
 		c := &m.counters.ToClient
-		if c.Load() != 6 || c.parts[partOf(0)].n.Load() != 3 || unsafe.Sizeof(c.parts[0]) < cacheLine {
-			t.Errorf("of %d bytes, the part of the first loop has %d", c.Load(), c.parts[partOf(0)].n.Load())
+		if c.Load() != 6 || c.shards[counterShard(0)].n.Load() != 3 || unsafe.Sizeof(c.shards[0]) < cacheLine {
+			t.Errorf("of %d bytes, the part of the first loop has %d", c.Load(), c.shards[counterShard(0)].n.Load())
 		}
 	})
 }

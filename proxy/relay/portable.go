@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// This file relays the bytes of a pair (a client's connection and its connection to an endpoint) on systems other than Linux. Each
-// direction has its own goroutine, which borrows a buffer only while there are bytes to carry. So an idle pair holds no buffer.
+// This file relays the bytes of a pair (a client's connection and its connection to an endpoint) if the relay has no event loops.
+// Each direction has its own goroutine, which borrows a buffer only while there are bytes to carry. So an idle pair holds no buffer.
 
 // bufferSize holds the plaintext of two full TLS records (RFC 8446 section 5.1).
 const bufferSize = 32 << 10
@@ -21,7 +21,7 @@ var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 // portablePair implements [Pair] with two goroutines.
 type portablePair struct {
 	pairState
-	onWheel          timer[*portablePair]
+	timerEntry       timer[*portablePair]
 	relay            *Relay
 	client, upstream connLayers
 	up, down         flow           // up goes from the client to the upstream, and down goes back.
@@ -38,9 +38,9 @@ func (r *Relay) addPortable(c, u connLayers, o Options, done func(Result)) *port
 	now := r.clock.Load()
 	p.lastClient.Store(now)
 	p.lastUpstream.Store(now)
-	for _, e := range []connLayers{c, u} {
-		e.conn.relayed = true
-		e.conn.portable = newReceiver(e.conn.raw)
+	for _, layers := range []connLayers{c, u} {
+		layers.conn.relayed = true
+		layers.conn.receiver = newReceiver(layers.conn.raw)
 	}
 	if o.Idle > 0 {
 		r.wheel.schedule(p, now+timeoutTicks(o.Idle))
@@ -81,9 +81,9 @@ func (p *portablePair) Close(why Reason) {
 // interrupt ends reads at once. Writes stop waiting at the given time.
 func (p *portablePair) interrupt(writeBy time.Time) {
 	past := time.Unix(1, 0)
-	for _, e := range []connLayers{p.client, p.upstream} {
-		e.conn.SetWriteDeadline(writeBy)
-		e.conn.SetReadDeadline(past)
+	for _, layers := range []connLayers{p.client, p.upstream} {
+		layers.conn.SetWriteDeadline(writeBy)
+		layers.conn.SetReadDeadline(past)
 	}
 }
 
@@ -96,7 +96,7 @@ func (p *portablePair) run(f *flow) {
 	p.client.close(!p.down.discard)
 	p.upstream.close(!p.up.discard)
 	p.relay.livePairs.Add(-1)
-	p.done(p.result(p.silences()))
+	p.done(p.result(p.timeSinceInput()))
 	p.relay.active.Done()
 }
 
@@ -113,16 +113,16 @@ func (p *portablePair) linger(limit int32) {
 	p.relay.wheel.schedule(p, p.nextDeadline())
 }
 
-func (p *portablePair) timer() *timer[*portablePair] { return &p.onWheel }
+func (p *portablePair) timer() *timer[*portablePair] { return &p.timerEntry }
 
-// check implements timed.
+// check is the timer wheel's callback. It enforces the pair's timeouts.
 func (p *portablePair) check(now int64) (nextCheck int64) {
 	due := p.expiryTick(p.lastClient.Load(), p.lastUpstream.Load(), p.lingerUntil.Load())
 	if due != 0 && now >= due {
 		p.Close(IdleTimeout) // If the pair is lingering, it keeps the reason that it has already.
-		return 0
+		return noDeadline
 	}
-	p.checkDeadline(now)
+	p.checkGracefulDeadline(now)
 	return p.nextDeadline()
 }
 
@@ -220,18 +220,18 @@ func (f *flow) from() int {
 // run copies until src has ended or the pair is closed, and then ends the stream to dst.
 func (f *flow) run() {
 	err := f.copy()
-	f.src.conn.portable.release()
+	f.src.conn.receiver.release()
 	p := f.pair
 	switch {
 	case errors.Is(err, io.EOF):
-		p.setEnding(ending{reason: f.closed, silence: p.silences()})
+		p.setEnding(ending{reason: f.closed, silence: p.timeSinceInput()})
 		p.linger(p.options.linger)
 	case isTimeout(err): // Close has interrupted the read, and has set the reason.
 	default:
-		p.setEnding(ending{reason: f.srcBroke, err: err, silence: p.silences()})
+		p.setEnding(ending{reason: f.srcBroke, err: err, silence: p.timeSinceInput()})
 		p.linger(int32(timeoutTicks(p.relay.grace.afterError)))
 	}
-	closingGracefully := p.closeAtEnd(f)
+	closingGracefully := p.sendFinalIfDue(f)
 	if !f.discard {
 		f.dst.closeWrite()
 	}
@@ -247,7 +247,7 @@ func (f *flow) copy() error {
 		return err
 	}
 	for {
-		b, err := c.portable.receive()
+		b, err := c.receiver.receive()
 		c.unread, c.readErr = b, err
 		if isTimeout(err) {
 			return err
@@ -255,7 +255,7 @@ func (f *flow) copy() error {
 		if err := f.forwardReceived(); err != nil {
 			return err
 		}
-		c.portable.release()
+		c.receiver.release()
 	}
 }
 
@@ -263,7 +263,7 @@ func (f *flow) copy() error {
 // bytes that arrived together with the handshake.
 func (f *flow) forwardReceived() error {
 	c := f.src.conn
-	if f.src.std == nil {
+	if f.src.stdTLS == nil {
 		if len(c.unread) > 0 {
 			f.forward(c.unread)
 			c.unread = nil
@@ -273,12 +273,12 @@ func (f *flow) forwardReceived() error {
 	buf := buffers.Get().(*[bufferSize]byte)
 	defer buffers.Put(buf)
 	for {
-		n, err := f.src.std.Read(buf[:])
+		n, err := f.src.stdTLS.Read(buf[:])
 		if n > 0 {
 			f.forward(buf[:n])
 		}
 		switch {
-		case err == errNoData:
+		case err == errNoData: // crypto/tls has consumed c.unread.
 			return nil
 		case err != nil:
 			return truncationAsEOF(err)
@@ -297,7 +297,7 @@ func truncationAsEOF(err error) error {
 
 func (f *flow) forward(b []byte) {
 	if f.pair.gracefulState != nil {
-		if b = f.pair.showFollower(f.from(), b); len(b) == 0 {
+		if b = f.pair.feedFollower(f.from(), b); len(b) == 0 {
 			return
 		}
 	}
@@ -323,7 +323,7 @@ func (f *flow) deliver(b []byte) {
 	}
 	f.discard = true
 	if !isTimeout(err) {
-		f.pair.setEnding(ending{reason: f.dstBroke, err: err, silence: f.pair.silences()})
+		f.pair.setEnding(ending{reason: f.dstBroke, err: err, silence: f.pair.timeSinceInput()})
 		f.pair.linger(int32(timeoutTicks(f.pair.relay.grace.afterError)))
 	}
 }
@@ -349,35 +349,35 @@ func (c *Conn) writeOrTry(p []byte) (int, error) {
 // up the connection.
 func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
-func (e connLayers) Write(p []byte) (int, error) {
-	if e.std != nil {
-		return e.std.Write(p)
+func (layers connLayers) Write(p []byte) (int, error) {
+	if layers.stdTLS != nil {
+		return layers.stdTLS.Write(p)
 	}
-	return e.conn.Write(p)
+	return layers.conn.Write(p)
 }
 
 // closeWrite ends the stream: with close_notify if there is TLS (RFC 8446 section 6.1), then FIN.
-func (e connLayers) closeWrite() {
-	if e.std != nil {
-		e.std.CloseWrite()
+func (layers connLayers) closeWrite() {
+	if layers.stdTLS != nil {
+		layers.stdTLS.CloseWrite()
 	}
-	e.conn.CloseWrite()
+	layers.conn.CloseWrite()
 }
 
 // close ends both directions, with a close_notify if there is TLS. complete is false if bytes for the peer were dropped. close then
 // resets the connection, because after a FIN the peer would believe that it has received everything.
-func (e connLayers) close(complete bool) {
+func (layers connLayers) close(complete bool) {
 	switch {
 	case !complete:
-		e.conn.Reset()
-	case e.std != nil:
-		e.std.Close()
+		layers.conn.Reset()
+	case layers.stdTLS != nil:
+		layers.stdTLS.Close()
 	default:
-		e.conn.Close()
+		layers.conn.Close()
 	}
 }
 
-func (p *portablePair) silences() silences {
+func (p *portablePair) timeSinceInput() silences {
 	now := p.relay.clock.Load()
 	s := silences{client: ticksToDuration(now - p.lastClient.Load())}
 	if clientIsBehind := p.fromUpstream.Load() > p.toClient.Load(); !clientIsBehind {

@@ -14,38 +14,38 @@ import "math"
 // time for two sweeps.
 const minPostponedIdle = 10
 
-// postponedProbes is a schedule of [probes] that a socket does not have yet. It is small, because a loop stores one for each pair. The zero
-// value means that nothing is postponed.
-type postponedProbes struct{ idle, interval, count uint16 }
+// postponedKeepAlive is a [probeSchedule] that a socket does not have yet. It is small, because a loop stores one for each pair. The
+// zero value means that nothing is postponed.
+type postponedKeepAlive struct{ idle, interval, count uint16 }
 
-// postponeProbes returns a schedule for one socket, or the zero value if the probes are off or cannot wait. With TCP_USER_TIMEOUT they
+// postponeKeepAlive returns a schedule for one socket, or the zero value if the probes are off or cannot wait. With TCP_USER_TIMEOUT they
 // cannot wait, because they must then detect a dead endpoint even before its CONNACK.
-func (t TCP) postponeProbes() postponedProbes {
+func (t TCP) postponeKeepAlive() postponedKeepAlive {
 	if t.KeepAlive == 0 || t.UserTimeout > 0 {
-		return postponedProbes{}
+		return postponedKeepAlive{}
 	}
 	p := t.jitteredProbes()
 	if p.idle < minPostponedIdle || max(p.idle, p.interval) > math.MaxUint16 {
-		return postponedProbes{}
+		return postponedKeepAlive{}
 	}
-	return postponedProbes{idle: uint16(p.idle), interval: uint16(p.interval), count: uint16(p.count)}
+	return postponedKeepAlive{idle: uint16(p.idle), interval: uint16(p.interval), count: uint16(p.count)}
 }
 
 // take returns the schedule, and leaves the zero value.
-func (p *postponedProbes) take() postponedProbes {
+func (p *postponedKeepAlive) take() postponedKeepAlive {
 	taken := *p
-	*p = postponedProbes{}
+	*p = postponedKeepAlive{}
 	return taken
 }
 
 // start gives a socket the schedule, if there is one. Further calls do nothing.
-func (p *postponedProbes) start(fd int) {
-	if taken := p.take(); taken != (postponedProbes{}) {
-		TCP{}.setProbes(fd, probes{idle: int(taken.idle), interval: int(taken.interval), count: int(taken.count)})
+func (p *postponedKeepAlive) start(fd int) {
+	if taken := p.take(); taken != (postponedKeepAlive{}) {
+		TCP{}.setSchedule(fd, probeSchedule{idle: int(taken.idle), interval: int(taken.interval), count: int(taken.count)})
 	}
 }
 
-// startProbes sets up the probes to the endpoint of a pair that the loop carries, if that was postponed.
-func (l *loop) startProbes(p *loopPair) {
-	l.postponedProbes[p.slot].start(int(p.sides[upstream].fd))
+// applyPostponedKeepAlive applies the postponed schedule, if any, to the endpoint of a pair that the loop carries.
+func (l *loop) applyPostponedKeepAlive(p *loopPair) {
+	l.postponedKeepAlives[p.slot].start(int(p.sides[upstream].fd))
 }

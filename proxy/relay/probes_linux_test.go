@@ -81,7 +81,7 @@ func (p postponedPair) inLoop(f func(*loop, *loopPair)) {
 // postponeAgain undoes what a sweep may have done already.
 func (p postponedPair) postponeAgain(l *loop, pair *loopPair) {
 	rawSetInt(p.endpoint.socket.fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 0)
-	l.postponedProbes[pair.slot] = usualProbes.postponeProbes()
+	l.postponedKeepAlives[pair.slot] = usualProbes.postponeKeepAlive()
 }
 
 func TestAPairThatLeavesItsLoopGetsItsProbes(t *testing.T) {
@@ -101,7 +101,7 @@ func TestPostponedProbesDoNotReplaceThoseOfATestOfTheEndpoint(t *testing.T) {
 	p := newPostponedPair(t)
 	p.inLoop(p.postponeAgain)
 	ProbeEndpoints([]Pair{p.pair}, TCP{KeepAlive: time.Second, ProbeFor: time.Minute})
-	p.inLoop((*loop).startProbes) // This is what the next sweep does.
+	p.inLoop((*loop).applyPostponedKeepAlive) // This is what the next sweep does.
 	if got := optionsOf(t, p.endpoint); got.idle != 1 {
 		t.Errorf("the socket has %+v, want a probe after 1 s", got)
 	}
@@ -114,7 +114,7 @@ func TestAPairDoesNotInheritThePostponedProbesOfItsSlot(t *testing.T) {
 		l.remove(pair)
 		p.postponeAgain(l, pair) // The free slot now looks like that of a pair which has ended before the sweep.
 		l.startRelaying(&message{pair: pair})
-		l.startProbes(pair)
+		l.applyPostponedKeepAlive(pair)
 		if got := optionsOf(t, p.endpoint); got.keepAlive != 0 {
 			t.Errorf("the socket has %+v, want no probes", got)
 		}
@@ -141,7 +141,7 @@ func TestASocketThatJoinsAGroupGetsItsProbes(t *testing.T) {
 
 func TestProbesThatAreNeededSoonAreNotPostponed(t *testing.T) {
 	for _, tcp := range []TCP{{}, {KeepAlive: 9 * time.Second}, {KeepAlive: time.Minute, UserTimeout: 2 * time.Minute}} {
-		if got := tcp.postponeProbes(); got != (postponedProbes{}) {
+		if got := tcp.postponeKeepAlive(); got != (postponedKeepAlive{}) {
 			t.Errorf("%+v: the schedule %+v is postponed", tcp, got)
 		}
 	}

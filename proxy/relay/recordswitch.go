@@ -17,25 +17,26 @@ import (
 type deferredSwitch struct {
 	secrets            record.Secrets
 	sent               uint64 // the number of records sent since the handshake
-	lastReceivedRecord []byte
+	lastReceivedRecord []byte // decrypted again to verify the keys and the sequence number
 	attempts           int
 }
 
 // maxSwitchAttempts limits the attempts to switch. None can succeed if the endpoint has changed its keys.
 const maxSwitchAttempts = 8
 
-// deferSwitch returns what the connection needs for a later switch, or nil if it has to stay with crypto/tls.
-func (s *secrets) deferSwitch(state tls.ConnectionState, t *transcript) *transcript {
-	if !record.EndsInHandshake(state.CipherSuite, s.handshake, t.lastSentRecord) {
+// deferSwitch returns a new observer for the records after the handshake, or nil if the connection has to stay with crypto/tls.
+func (s *secrets) deferSwitch(state tls.ConnectionState, t *tlsObserver) *tlsObserver {
+	lastSentWithHandshakeKey := record.EndsInHandshake(state.CipherSuite, s.ownHandshake, t.lastSentRecord)
+	if !lastSentWithHandshakeKey {
 		return nil // crypto/tls may already have sent records with the traffic key. Counting from zero would then repeat a nonce.
 	}
-	return &transcript{pendingSwitch: &deferredSwitch{
+	return &tlsObserver{pendingSwitch: &deferredSwitch{
 		secrets: record.Secrets{Suite: state.CipherSuite, Read: s.server, Write: s.client},
 	}}
 }
 
-// received collects the bytes of the latest record. d may be nil.
-func (d *deferredSwitch) received(b []byte, beginsRecord bool) {
+// collect saves the bytes of the latest record. d may be nil.
+func (d *deferredSwitch) collect(b []byte, beginsRecord bool) {
 	if d == nil {
 		return
 	}
@@ -45,42 +46,42 @@ func (d *deferredSwitch) received(b []byte, beginsRecord bool) {
 	d.lastReceivedRecord = append(d.lastReceivedRecord, b...)
 }
 
-// switchRecords returns the record layer that replaces c's tls.Conn, or nil if the switch is not possible now. After a switch, the tls.Conn
+// tryDeferredSwitch returns the record layer that replaces c's tls.Conn, or nil if that is not possible now. After a switch, the tls.Conn
 // must not be used any more, except to read the payload that it has decrypted already.
-func (c *Conn) switchRecords() *record.State {
-	t := c.handshake
+func (c *Conn) tryDeferredSwitch() *record.State {
+	t := c.tlsObserver
 	if t == nil || t.headerRead > 0 || t.bodyLeft > 0 || t.encryptedRecords == 0 { // inside a record, or before the first
 		return nil
 	}
 	rec, err := record.New(t.pendingSwitch.secrets)
 	if err == nil && rec.ContinueClient(uint64(t.encryptedRecords), t.pendingSwitch.sent, t.pendingSwitch.lastReceivedRecord) {
-		c.handshake = nil
+		c.tlsObserver = nil
 		return rec
 	}
 	if t.pendingSwitch.attempts++; err != nil || t.pendingSwitch.attempts == maxSwitchAttempts {
-		c.handshake = nil // Give up: the connection stays with crypto/tls.
+		c.tlsObserver = nil // Give up: the connection stays with crypto/tls.
 	}
 	return nil
 }
 
-// switchRecords returns e with its tls.Conn replaced by package record if that is possible now, and otherwise unchanged. After a switch,
-// only the relay may read e.conn.
-func (e connLayers) switchRecords() connLayers {
-	if e.std == nil {
-		return e
+// tryReplaceStdTLS replaces the tls.Conn with package record if that is possible now. After that, only the relay may read the connection.
+func (layers connLayers) tryReplaceStdTLS() connLayers {
+	if layers.stdTLS == nil {
+		return layers
 	}
-	c := e.conn
-	rec := c.switchRecords()
+	c := layers.conn
+	rec := c.tryDeferredSwitch()
 	if rec == nil {
-		return e
+		return layers
 	}
 	unread := c.unread
-	c.unread, c.relayed = nil, true // ReadAll gets only what crypto/tls has buffered, and then errNoData.
-	plain, err := io.ReadAll(e.std)
+	c.relayed = true // From now on, c.Read returns errNoData instead of reading the socket.
+	c.unread = nil   // So ReadAll gets only what crypto/tls has buffered.
+	plain, err := io.ReadAll(layers.stdTLS)
 	if c.unread = unread; err == errNoData {
 		err = nil
 	}
-	return connLayers{conn: c, switched: &TLS{Conn: c, rec: rec, plain: plain, err: err}}
+	return connLayers{conn: c, ownTLS: &TLS{Conn: c, rec: rec, plain: plain, err: err}}
 }
 
 func countRecords(b []byte) (n uint64) {

@@ -18,6 +18,9 @@ import (
 // tick is the unit of the relay's timestamps and timeouts. A timestamp is the number of ticks since Relay.began.
 const tick = 100 * time.Millisecond
 
+// noDeadline is the tick that means never.
+const noDeadline = 0
+
 // idleWakeTicks is the interval of periodic work that is not urgent. Other packages use the same interval, so that an idle process wakes
 // up once for all of them; see package beat.
 const idleWakeTicks = int64(beat.IdleInterval / tick)
@@ -38,13 +41,12 @@ const (
 type Options struct {
 	// Idle is how long the pair may carry nothing; zero means for ever. Its resolution is 100 ms.
 	Idle time.Duration
-	// IdleClient makes only bytes from the client count against Idle, as MQTT 5.0 section 3.1.2.10 requires of a
-	// server.
+	// IdleClient means that only bytes from the client restart the Idle timeout, as MQTT 5.0 section 3.1.2.10 requires of a server.
 	IdleClient bool
 	// Linger limits how long one direction may continue after the other has ended. Zero allows half-close: only Idle applies then.
 	Linger time.Duration
 	// Follow, if not nil, is shown the bytes of both directions before they are sent, in the order of sending.
-	// [Pair.CloseGracefully] and the counting of messages need it. Only the pair may use it until done is called.
+	// [Pair.CloseGracefully] and the counting of messages need it. Only the pair may use it until the pair calls its done callback.
 	Follow Follower
 	// Counters, if not nil, count the bytes as they move. Many pairs may share one.
 	Counters *Counters
@@ -69,8 +71,8 @@ type Pair interface {
 	// Bytes returns how many bytes of payload came from the client and how many
 	// went to it so far.
 	Bytes() (fromClient, toClient uint64)
-	// Close ends the pair for the given reason. A write in progress may take another second. Close does not wait;
-	// done is called when both ends are closed. Only the first reason counts.
+	// Close ends the pair for the given reason. A write in progress may take another second. Close does not wait. The done callback of
+	// [Relay.Add] is called when both ends are closed. Only the first reason counts.
 	//
 	// Whenever a pair ends with unsent bytes for a peer, that peer gets a TCP reset.
 	Close(why Reason)
@@ -113,7 +115,7 @@ type Relay struct {
 	serverConfig *tls.Config // Every handshake with a client begins with it.
 }
 
-// RelayOptions configure a relay.
+// RelayOptions are for [New].
 type RelayOptions struct {
 	// Loops is the number of event loops on Linux. Zero selects the portable implementation, which is the only one
 	// elsewhere. GOMAXPROCS should exceed Loops, because a busy loop keeps its Go processor (P) while it waits.
@@ -143,8 +145,8 @@ func (r *Relay) Close() {
 	}
 }
 
-// Run carries pairs and streams until ctx ends, and returns when the last of them has ended. The caller closes the
-// remaining ones, and adds none after ctx has ended.
+// Run serves the relay's connections. Once ctx has ended, the caller must add no more, and close those that are still open. Run returns
+// when they have all ended.
 func (r *Relay) Run(ctx context.Context) error {
 	t := time.NewTicker(tick)
 	defer t.Stop()
@@ -223,8 +225,8 @@ var errNotRelayConn = errors.New("relay: the connection is neither a *relay.Conn
 func (r *Relay) Go(c *Conn, f func()) {
 	r.active.Add(1)
 	r.budget.AddStarting(1)
-	if c.tcp != nil {
-		c.waits = new(Waits)
+	if !c.inLoop() {
+		c.waitTimes = new(Waits)
 		go func() {
 			defer r.active.Done()
 			defer r.budget.AddStarting(-1)
@@ -264,8 +266,12 @@ type pairState struct {
 // pairOptions are Options in a compact form, since each pair has them.
 type pairOptions struct {
 	counters     *Counters
-	idle, linger int32 // in ticks; 0 means no limit; idle is negated for Options.IdleClient
+	idle, linger int32 // in ticks; 0 means no limit; the sign of idle stores Options.IdleClient
 }
+
+func (o *pairOptions) idleTicks() int64 { return max(int64(o.idle), -int64(o.idle)) }
+
+func (o *pairOptions) onlyClientResetsIdle() bool { return o.idle < 0 }
 
 type ending struct {
 	reason  Reason
@@ -339,11 +345,11 @@ func timeoutTicks(d time.Duration) int64 { return int64((d+tick-1)/tick) + 1 }
 
 // expiryTick returns the tick at which the idle timeout or the linger time ends, or 0 for never. The arguments are ticks too.
 func (p *pairState) expiryTick(lastClient, lastUpstream, lingerUntil int64) int64 {
-	switch idle := int64(p.options.idle); {
+	switch idle := p.options.idleTicks(); {
+	case p.options.onlyClientResetsIdle():
+		return earlier(lingerUntil, lastClient+idle)
 	case idle > 0:
 		return earlier(lingerUntil, max(lastClient, lastUpstream)+idle)
-	case idle < 0:
-		return earlier(lingerUntil, lastClient-idle)
 	}
 	return lingerUntil
 }

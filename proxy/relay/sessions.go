@@ -18,7 +18,6 @@ import (
 // masterEntry is the prefix of the entry in SessionState.Extra, which may have other entries.
 const masterEntry = "mqedge tls12 "
 
-// addMasterTo adds the master secret to a new session, if it is known.
 func (s *secrets) addMasterTo(session *tls.SessionState) {
 	if s.master != nil {
 		session.Extra = append(session.Extra, append([]byte(masterEntry), s.master...))
@@ -35,16 +34,16 @@ func (s *secrets) readMasterFrom(session *tls.SessionState) {
 	}
 }
 
-// recoverMaster reads the master secret from the offered session, if neither SessionState.Extra nor the key log had it. Encoding a
-// session takes time, so it is not called for TLS 1.3.
-func (s *secrets) recoverMaster() {
+// fallBackToEncodedMaster reads the master secret from the offered session, if neither SessionState.Extra nor the key log had it.
+// Encoding a session takes time, so it is not called for TLS 1.3.
+func (s *secrets) fallBackToEncodedMaster() {
 	if s.master == nil && s.offered != nil {
 		s.master = encodedMaster(s.offered)
 	}
 }
 
 // encodedMaster returns the master secret in the encoding of a TLS 1.2 session, or nil. If Go changes the encoding, the result may be
-// wrong. That is safe: [secrets.switchRecords] detects a wrong secret, and leaves the encryption to crypto/tls.
+// wrong. That is safe: [secrets.newRecordLayer] detects a wrong secret, and leaves the encryption to crypto/tls.
 func encodedMaster(session *tls.SessionState) []byte {
 	const secretAt = 2 + 1 + 2 + 8 // The version, type, cipher suite and time come first; see ticket.go in crypto/tls.
 	encoded, err := session.Bytes()

@@ -53,7 +53,7 @@ func (s *workSample) pairsToShed(otherLoad int32) (leaving []*loopPair) {
 	busiestFirst := slices.SortedFunc(maps.Keys(s.pairs), func(a, b *loopPair) int {
 		return cmp.Or(cmp.Compare(s.pairs[b], s.pairs[a]), cmp.Compare(a.slot, b.slot))
 	})
-	here, there := s.streams, total/1000*int(otherLoad)
+	here, there := s.streams, total/1000*int(otherLoad) // A full loop's total work counts as a load of 1000.
 	for i, p := range busiestFirst {
 		work := s.pairs[p]
 		isBusiest := i == 0 && work >= s.streams
@@ -67,11 +67,11 @@ func (s *workSample) pairsToShed(otherLoad int32) (leaving []*loopPair) {
 	return leaving
 }
 
-// shedWork is called once a tick. If l is full and a different loop has spare capacity, one call begins a sample, and the next call
+// shedByLoad is called once a tick. If l is full and a different loop has spare capacity, one call begins a sample, and the next call
 // transfers pairs according to that sample.
-func (l *loop) shedWork() {
-	sample := l.sample
-	l.sample = workSample{}
+func (l *loop) shedByLoad() {
+	sample := l.loadSample
+	l.loadSample = workSample{}
 	if l.load.Load() < fullLoad {
 		return
 	}
@@ -82,7 +82,7 @@ func (l *loop) shedWork() {
 	maps.DeleteFunc(sample.pairs, func(p *loopPair, _ int) bool { return !l.isRelaying(p) })
 	leaving := sample.pairsToShed(to.load.Load())
 	if len(leaving) == 0 || !to.claim(l.now) {
-		l.sample.pairs = make(map[*loopPair]int)
+		l.loadSample.pairs = make(map[*loopPair]int)
 		return
 	}
 	for _, p := range takeFirst(&leaving, maxShed) {
@@ -91,7 +91,7 @@ func (l *loop) shedWork() {
 }
 
 // chooseLeastLoaded returns the unclaimed loop with the least load, or nil if no loop has spare capacity. It ignores how many pairs a loop
-// has, because a loop with too many pairs passes idle pairs on in shedSurplus.
+// has, because a loop with too many pairs passes idle pairs on in shedByPairCount.
 func (r *Relay) chooseLeastLoaded(now int64) (best *loop) {
 	least := int32(spareLoad)
 	for _, l := range r.loops {

@@ -95,11 +95,11 @@ func TestAClientThatFillsACoreStaysWhileItsActiveNeighboursLeave(t *testing.T) {
 func TestALoopThatIsFullOfIdlePairsStillTakesWork(t *testing.T) {
 	t.Parallel()
 	onMachine(t, 2, func(t *testing.T, m *rigged) {
-		m.trickle(gatherPairs + 4)
-		busy := m.pairs[gatherPairs:]
+		m.trickle(pairsBeforeSpreading + 4)
+		busy := m.pairs[pairsBeforeSpreading:]
 		m.flood(busy)
 		m.Pass(time.Second)
-		m.expectSpread(gatherPairs+2, 2)
+		m.expectSpread(pairsBeforeSpreading+2, 2)
 	})
 }
 
@@ -108,7 +108,7 @@ func TestAFullLoopSharesEvenWorkAndGetsItBackWhenAllIsCalm(t *testing.T) {
 	onMachine(t, 3, func(t *testing.T, m *rigged) {
 		random := rand.New(rand.NewPCG(1, 3))
 		m.trickle(400)
-		for range 3 * regatherTicks {
+		for range 3 * minCalmTicks {
 			m.chatter(random, 7000) // This is about as much as one core can do.
 		}
 		if pairs := m.spread(); min(pairs[0], pairs[1]) < 180 || pairs[2] > 0 {

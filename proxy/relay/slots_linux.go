@@ -7,11 +7,14 @@ import (
 )
 
 // An event loop has to find the owner of each epoll event. For this, a socket is registered in epoll with a slot (an index into loop.pairs)
-// and a side (client or upstream). A socket that is not registered has the slot -1.
+// and a side (client or upstream).
 //
 // A connection is first set up by a coroutine, and then relayed as a [Pair] of two sockets. Changing a socket's slot in between would cost
 // a call of epoll_ctl. So the sockets reserve the slot of their future pair during the setup, and loop.sockets finds them until the pair
 // exists.
+
+// noSlot is the slot of a socket that is not registered.
+const noSlot = -1
 
 type slotSide struct{ slot, side int32 }
 
@@ -19,7 +22,7 @@ func (l *loop) takeSlot() int32 {
 	n := len(l.free)
 	if n == 0 {
 		l.pairs = append(l.pairs, nil)
-		l.postponedProbes = append(l.postponedProbes, postponedProbes{})
+		l.postponedKeepAlives = append(l.postponedKeepAlives, postponedKeepAlive{})
 		return int32(len(l.pairs) - 1)
 	}
 	slot := l.free[n-1]
@@ -31,7 +34,7 @@ func (l *loop) takeSlot() int32 {
 // wake the loop for nothing.
 func (l *loop) register(s *socket, watchWrites bool) error {
 	op := unix.EPOLL_CTL_MOD
-	if s.slot < 0 {
+	if s.slot == noSlot {
 		op = unix.EPOLL_CTL_ADD
 		l.reserveSlot(s)
 	}
@@ -52,7 +55,7 @@ func (l *loop) reserveSlot(s *socket) {
 	switch {
 	case s == clientSocket:
 		s.slot, s.side = l.takeSlot(), client
-	case clientSocket.slot >= 0 && l.sockets[slotSide{clientSocket.slot, upstream}] == nil:
+	case clientSocket.slot != noSlot && l.sockets[slotSide{clientSocket.slot, upstream}] == nil:
 		s.slot, s.side = clientSocket.slot, upstream
 	default:
 		s.slot, s.side = l.takeSlot(), upstream
@@ -61,10 +64,10 @@ func (l *loop) reserveSlot(s *socket) {
 	l.generations.renew(s.slot, s.side)
 }
 
-// forget removes s from loop.sockets, and frees its slot if nothing else uses it. It reports whether the socket is still in epoll.
+// forget removes s from loop.sockets, and frees its slot if nothing else uses it. It reports whether s is in epoll, and leaves it there.
 func (s *socket) forget() (registered bool) {
 	s.drained = false
-	if s.slot < 0 {
+	if s.slot == noSlot {
 		return false
 	}
 	l := s.loop
@@ -72,7 +75,7 @@ func (s *socket) forget() (registered bool) {
 	if l.pairs[s.slot] == nil && l.sockets[slotSide{s.slot, 1 - s.side}] == nil {
 		l.free = append(l.free, s.slot)
 	}
-	s.slot = -1
+	s.slot = noSlot
 	return true
 }
 
@@ -80,10 +83,10 @@ func (s *socket) forget() (registered bool) {
 // epoll registration unchanged. A socket that may have unread bytes or an EOF cannot: it needs epoll_ctl, so that epoll reports them again.
 func (l *loop) inheritSlot(p *loopPair, sockets [2]*socket) (epollUnchanged [2]bool) {
 	first := sockets[client]
-	if first.slot < 0 {
+	if first.slot == noSlot {
 		first = sockets[upstream]
 	}
-	if first.slot < 0 || first.loop != l {
+	if first.slot == noSlot || first.loop != l {
 		return epollUnchanged
 	}
 	for i, s := range sockets {

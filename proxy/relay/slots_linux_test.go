@@ -143,7 +143,7 @@ func TestBytesThatTheSetupLeftUnreadAreRelayed(t *testing.T) {
 func TestAnEndThatCameWithTheLastBytesOfTheSetupIsRelayed(t *testing.T) {
 	t.Parallel()
 	g := newSetupRig(t, func(c, _ *Conn) {
-		for !c.socket.readFully {
+		for !c.socket.mustDrain {
 			awaitEvent(t, c)
 		}
 		c.Read(make([]byte, 100))

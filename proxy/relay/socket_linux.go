@@ -15,29 +15,29 @@ import (
 // socket is the non-blocking TCP socket of a [Conn] during its setup, which runs as a [coroutine] of an event loop. Reads and writes are
 // tried at once. If they would block, the coroutine yields until epoll reports the socket.
 type socket struct {
-	fd          int // -1 if closed or given to a pair
-	loop        *loop
-	coroutine   *coroutine // nil before and after the setup
-	slot        int32      // the index in loop.pairs that its epoll events carry; -1 until the first wait
-	side        int32      // client or upstream
-	ready       uint32     // events that have come and that no wait has consumed
-	awaits      uint32     // events that the coroutine waits for; 0 if none
-	watchWrites bool       // the loop also gets an event when the socket becomes writable
-	drained     bool       // a read would find nothing, unless an event is on its way
-	ackPending  bool       // bytes were read, and no write has carried their ACK yet
-	readFully   bool       // read until EAGAIN, because a short read may have stopped before urgent data or the end
-	failed      bool       // the kernel reported an error
-	peerEnded   bool       // the kernel reported that the peer has closed or reset the connection
-	aborted     bool       // Conn.Abort was called
-	batch       int        // of a listening socket: accepts since its coroutine last yielded
+	fd            int // -1 if closed or given to a pair
+	loop          *loop
+	coroutine     *coroutine // nil before and after the setup
+	slot          int32      // the index in loop.pairs that its epoll events carry; noSlot until the first wait
+	side          int32      // client or upstream
+	ready         uint32     // events that have come and that no wait has consumed
+	awaitedEvents uint32     // 0 while the coroutine waits for none
+	watchWrites   bool       // the loop also gets an event when the socket becomes writable
+	drained       bool       // the socket is newly dialled or a read emptied it, and no input was reported since
+	ackPending    bool       // bytes were read, and no write has carried their ACK yet
+	mustDrain     bool       // read until EAGAIN, because a short read may stop before urgent data or EOF
+	failed        bool       // the kernel reported an error
+	peerEnded     bool       // the kernel reported that the peer has closed or reset the connection
+	aborted       bool       // Conn.Abort was called
+	batch         int        // of a listening socket: accepts since its coroutine last yielded
 
 	readDeadline, writeDeadline int64 // in ticks (100 ms); 0 means never
 	peer                        netip.AddrPort
-	bound                       *netip.AddrPort // the local address, if the listening socket determines it; otherwise nil
-	postponed                   postponedProbes // The TCP keepalive settings that a dialled socket still lacks.
+	bound                       *netip.AddrPort    // the local address, if the listening socket determines it
+	postponedKeepAlive          postponedKeepAlive // applied some seconds after dialling, to save system calls
 
 	acceptor         *Acceptor         // nil if it was dialled
-	waiting          *waitingHandshake // nil unless it is in a queue of handshakes
+	queuedHandshake  *waitingHandshake // set while its TLS handshake waits for CPU time
 	expectsHandshake bool              // see [Conn.ExpectHandshake]
 }
 
@@ -46,20 +46,20 @@ const (
 	toWrite = unix.EPOLLOUT
 )
 
-// wait yields until the socket is ready for want, which is toRead or toWrite. deadline is a tick, or 0 for none.
+// wait yields until the socket is ready for want, which is toRead or toWrite. deadline is a tick or noDeadline.
 func (s *socket) wait(want uint32, deadline int64) error {
 	if s.fd < 0 {
 		return net.ErrClosed
 	}
-	if s.slot < 0 || want == toWrite && !s.watchWrites {
+	if s.slot == noSlot || want == toWrite && !s.watchWrites {
 		if err := s.loop.register(s, want == toWrite); err != nil {
 			return err
 		}
 	}
-	s.awaits = want
-	defer func() { s.awaits = 0 }()
+	s.awaitedEvents = want
+	defer func() { s.awaitedEvents = 0 }()
 	if s.ready&want == 0 {
-		defer s.coroutine.waitedFor(s, time.Now())
+		defer s.coroutine.addWaitSince(s, time.Now())
 	}
 	for s.ready&want == 0 {
 		err := s.coroutine.wait(deadline)
@@ -72,35 +72,34 @@ func (s *socket) wait(want uint32, deadline int64) error {
 }
 
 // park yields until anything resumes the coroutine, such as [Conn.Wake] or an event of the socket.
-func (s *socket) park() error { return s.parkUntil(0) }
+func (s *socket) park() error { return s.parkUntil(noDeadline) }
 
-// parkUntil is like park with a deadline, which is a tick, or 0 for none.
 func (s *socket) parkUntil(deadline int64) error {
-	if s.fd >= 0 && s.slot < 0 {
-		if err := s.loop.register(s, false); err != nil {
+	if s.fd >= 0 && s.slot == noSlot {
+		if err := s.loop.register(s, withoutWriteEvents); err != nil {
 			return err
 		}
 	}
-	s.awaits = toRead | toWrite
+	s.awaitedEvents = toRead | toWrite
 	err := s.coroutine.wait(deadline)
-	s.awaits = 0
+	s.awaitedEvents = 0
 	return err
 }
 
 // handle stores events of s, and resumes the coroutine if it waits for them.
 func (s *socket) handle(events uint32) {
-	if s.waiting != nil {
-		s.waiting.handle(events)
+	if s.queuedHandshake != nil {
+		s.queuedHandshake.handle(events)
 	}
 	s.failed = s.failed || events&(unix.EPOLLHUP|unix.EPOLLERR) != 0
-	s.readFully = s.readFully || events&(unix.EPOLLPRI|endEvents) != 0
+	s.mustDrain = s.mustDrain || events&(unix.EPOLLPRI|endEvents) != 0
 	if events&endEvents != 0 {
 		s.peerEnded = true
 		events |= toRead | toWrite
 	}
 	s.drained = s.drained && events&(toRead|unix.EPOLLPRI) == 0
 	s.ready |= events & (toRead | toWrite)
-	if events&s.awaits != 0 {
+	if events&s.awaitedEvents != 0 {
 		s.coroutine.makeRunnable()
 	}
 }
@@ -117,7 +116,9 @@ func (s *socket) read(p []byte) (int, error) {
 			}
 		}
 		n, err := rawRead(s.fd, p)
-		if s.drained = err == unix.EAGAIN || 0 < n && n < len(p) && !s.readFully; s.drained {
+		shortRead := 0 < n && n < len(p)
+		s.drained = err == unix.EAGAIN || (shortRead && !s.mustDrain)
+		if s.drained {
 			s.ready &^= toRead
 		}
 		switch {
@@ -130,9 +131,11 @@ func (s *socket) read(p []byte) (int, error) {
 			return 0, os.NewSyscallError("read", err)
 		case n == 0 && len(p) > 0:
 			return 0, io.EOF
-		case s == &s.coroutine.conn.socket && !s.coroutine.discarding && !s.coroutine.chargeReceived(n):
-			return 0, budget.ErrUsedUp // Only bytes that come from the client and are kept are charged.
 		default:
+			isClient := s == &s.coroutine.conn.socket
+			if isClient && !s.coroutine.discarding && !s.coroutine.chargeReceived(n) {
+				return 0, budget.ErrUsedUp
+			}
 			s.ackPending = true
 			return n, nil
 		}
@@ -151,7 +154,7 @@ func (s *socket) acknowledge() {
 
 // readChunk reads into the loop's shared buffer. The bytes are valid until the coroutine yields.
 func (s *socket) readChunk() ([]byte, error) {
-	in := s.loop.in.take(minRead) // The loop may replace its buffer while the read waits.
+	in := s.loop.readBuffer.take(minRead) // Keep this slice, because the loop may replace its buffer while the read waits.
 	n, err := s.read(in)
 	return in[:n], err
 }
@@ -232,13 +235,13 @@ func peerClosed(fd int) bool {
 	return err == nil && info.State != established
 }
 
-// dialOutside runs dial in a goroutine, because it would block the loop, and brings its connection into the loop.
-func (s *socket) dialOutside(dial func(context.Context) (*Conn, error)) (*Conn, error) {
+// dialInGoroutine runs dial in a goroutine, because it would block the loop, and brings its connection into the loop.
+func (s *socket) dialInGoroutine(dial func(context.Context) (*Conn, error)) (*Conn, error) {
 	var d *Conn
 	var err error
 	began := time.Now()
-	s.coroutine.runOutside(func(ctx context.Context) { d, err = dial(ctx) })
-	s.coroutine.waits.Dialled += time.Since(began)
+	s.coroutine.runInGoroutine(func(ctx context.Context) { d, err = dial(ctx) })
+	s.coroutine.waitTimes.Dialled += time.Since(began)
 	if err != nil {
 		return nil, err
 	}
@@ -247,7 +250,7 @@ func (s *socket) dialOutside(dial func(context.Context) (*Conn, error)) (*Conn, 
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{socket: socket{fd: fd, slot: -1, loop: s.loop, coroutine: s.coroutine, peer: d.Peer()}}, nil
+	return &Conn{socket: socket{fd: fd, slot: noSlot, loop: s.loop, coroutine: s.coroutine, peer: d.Peer()}}, nil
 }
 
 func (s *socket) dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
@@ -260,7 +263,7 @@ func (s *socket) dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
 		return nil, dialError(to, o, os.NewSyscallError("socket", err))
 	}
 	c := &Conn{socket: socket{
-		fd: fd, slot: -1, loop: s.loop, coroutine: s.coroutine, peer: to, writeDeadline: s.deadlineTick(o.Deadline), drained: true,
+		fd: fd, slot: noSlot, loop: s.loop, coroutine: s.coroutine, peer: to, writeDeadline: s.deadlineTick(o.Deadline), drained: true,
 	}}
 	if err := c.socket.connect(o); err != nil {
 		c.Close()
@@ -279,7 +282,7 @@ func dialError(to netip.AddrPort, o DialOptions, err error) error {
 
 // connect makes the connection to s.peer.
 func (s *socket) connect(o DialOptions) error {
-	if s.postponed = o.TCP.postponeProbes(); s.postponed != (postponedProbes{}) {
+	if s.postponedKeepAlive = o.TCP.postponeKeepAlive(); s.postponedKeepAlive != (postponedKeepAlive{}) {
 		o.TCP.KeepAlive = 0
 	}
 	o.prepare(s.fd)
@@ -295,7 +298,10 @@ func (s *socket) connect(o DialOptions) error {
 			err = unix.EINPROGRESS
 		}
 	}
-	if err == nil || err != unix.EINPROGRESS && err != unix.EINTR {
+	if err == nil {
+		return nil
+	}
+	if err != unix.EINPROGRESS && err != unix.EINTR {
 		return os.NewSyscallError("connect", err)
 	}
 	if err := s.waitConnected(o.Watch); err != nil {
@@ -331,17 +337,17 @@ func (s *socket) waitConnected(watch DialWatch) error {
 	return s.wait(toWrite, s.writeDeadline)
 }
 
-// beginLongWork must precede a slow computation, so that it does not hold up other loops; see [poller.leaveNetpoller].
+// beginLongWork must precede a slow computation. This thread may be the one that polls for all loops, so another takes over.
 func (s *socket) beginLongWork() {
 	if s.coroutine != nil {
-		s.loop.poller.leaveNetpoller()
+		s.loop.poller.handOffNetpoller()
 	}
 }
 
-// waits implements [Conn.Waited].
-func (s *socket) waits() Waits {
+// waitTimes implements [Conn.Waited].
+func (s *socket) waitTimes() Waits {
 	if s.coroutine == nil {
 		return Waits{}
 	}
-	return s.coroutine.waits
+	return s.coroutine.waitTimes
 }

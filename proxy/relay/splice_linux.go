@@ -17,6 +17,9 @@ const (
 	minSplice    = maxRead // the fewest bytes that are worth splicing; the [Follower] must be able to skip them
 	pipeSize     = 1 << 20 // bytes, if the host allows it
 	maxIdlePipes = 4       // kept by a loop for reuse
+
+	// side.fullReads first counts the reads that double the read size up to maxRead.
+	spliceThreshold = maxDoublings + spliceAfter
 )
 
 type pipe struct {
@@ -71,11 +74,11 @@ func (p *loopPair) prepareSplice(i int) bool {
 			return true
 		}
 		fullReads := src.fullReads
-		p.endSplice(i)
-		src.fullReads = fullReads // undoes endSplice's reset, because the bulk transfer goes on
+		p.endSpliceFrom(i)
+		src.fullReads = fullReads // undoes endSpliceFrom's reset, because the bulk transfer goes on
 		return false
 	}
-	if src.tls != nil || dst.tls != nil || src.fullReads < maxDoublings+spliceAfter ||
+	if src.tls != nil || dst.tls != nil || src.fullReads < spliceThreshold ||
 		dst.broken || dst.writeEnded || p.skippable(i) < minSplice {
 		return false
 	}
@@ -87,7 +90,7 @@ func (p *loopPair) prepareSplice(i int) bool {
 	return true
 }
 
-// skippable returns how many of the next bytes of side i may bypass the follower and the rewriter.
+// skippable returns how many of the next bytes of side i may bypass the packet parser ([Follower]). A [Rewriter] needs every byte.
 func (p *loopPair) skippable(i int) (n int) {
 	switch {
 	case p.forwardingEnded, p.rewriting() != nil:
@@ -110,27 +113,27 @@ func (p *loopPair) splice(i int) (n int, ok bool) {
 	switch {
 	case err == unix.EAGAIN:
 		src.readable = false
-		p.endSplice(i)
+		p.endSpliceFrom(i)
 		return 0, false
 	case err != nil:
-		p.endSplice(i)
+		p.endSpliceFrom(i)
 		p.sideFailed(i, os.NewSyscallError("splice", err))
 		return 0, false
 	case n == 0:
-		p.endSplice(i)
+		p.endSpliceFrom(i)
 		p.handleInput(i, nil, io.EOF)
 		return 0, false
 	}
 	dst.backlog.pipe.n = n
-	dst.backlog.uncounted += uint64(n)
-	p.skipFollower(i, n)
+	dst.backlog.uncountedPayload += uint64(n)
+	p.reportSkipped(i, n)
 	p.countReceived(i, uint64(n))
 	p.drainPipe(dst)
 	return n, true
 }
 
-// endSplice stops splicing from side i, and gives the empty pipe back.
-func (p *loopPair) endSplice(i int) {
+// endSpliceFrom stops splicing from side i, and gives the empty pipe back.
+func (p *loopPair) endSpliceFrom(i int) {
 	src, dst := &p.sides[i], &p.sides[1-i]
 	src.fullReads = min(src.fullReads, maxDoublings)
 	p.owner().returnPipe(dst.backlog.pipe)
@@ -151,7 +154,7 @@ func (p *loopPair) drainPipe(s *side) {
 			return
 		}
 		pipe.n -= n
-		p.countWritten(s, pipe.n)
+		p.countBacklogSentExcept(s, pipe.n)
 	}
 }
 

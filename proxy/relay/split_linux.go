@@ -4,9 +4,9 @@ import "golang.org/x/sys/unix"
 
 func (p *loopPair) follower() Follower { return p.follow }
 
-// split implements [Detached.Split]: it turns each side of a detached pair into a stream of group, for a live move.
-func (p *loopPair) split(group Group, begin [2]func(Stream) Handler) {
-	g := group.(*loopGroup)
+// split implements [Detached.Split]: it turns each side of a detached pair into a stream, so that the client can move to another endpoint.
+func (p *loopPair) split(into Group, begin [2]func(Stream) Handler) {
+	g := into.(*loopGroup)
 	r := g.loop.relay
 	for i := range p.sides {
 		side := &p.sides[i]
@@ -15,11 +15,11 @@ func (p *loopPair) split(group Group, begin [2]func(Stream) Handler) {
 		if b := side.backlog; b != nil {
 			unsent = b.pending
 			if c := p.options.counters; c != nil && i == client {
-				c.ToClient.Add(b.uncounted)
+				c.ToClient.Add(b.uncountedPayload) // Streams count no bytes, and Counters have no ToUpstream.
 			}
 		}
 		r.active.Add(1)
-		g.Do(func() { s.beginWithUnsent(unsent, begin[i]) }) // The relay cannot have ended, because it waits for the pair.
+		g.Do(func() { s.startWithUnsent(unsent, begin[i]) }) // The relay cannot have ended, because it waits for the pair.
 	}
 	p.owner().countPairs(-1)
 	r.active.Done()
@@ -28,7 +28,11 @@ func (p *loopPair) split(group Group, begin [2]func(Stream) Handler) {
 // join implements [Relay.Join], the reverse of split. It returns nil, and leaves the streams as they are, if they cannot be joined.
 func (r *Relay) join(streams [2]Stream, saved Saved, o Options, done func(Result)) Pair {
 	for _, stream := range streams {
-		if s, ok := stream.(*loopStream); !ok || s.whyStays() != "" {
+		s, ok := stream.(*loopStream)
+		if !ok {
+			return nil
+		}
+		if whyNot := s.prepareDetach(); whyNot != "" {
 			return nil
 		}
 	}
@@ -44,7 +48,7 @@ func (r *Relay) join(streams [2]Stream, saved Saved, o Options, done func(Result
 		l := s.group.loop
 		unix.EpollCtl(l.poller.epoll, unix.EPOLL_CTL_DEL, int(s.fd), nil)
 		if s.tls != nil {
-			l.charge(&s.tls.charged, 0)
+			l.releaseCharge(&s.tls.charged)
 		}
 		side.fd, side.tls, s.fd, s.tls = s.fd, s.tls, -1, nil // The pair owns the socket now, so ending the stream does not close it.
 		s.group.Do(func() { s.closeDetached(ErrReleased) })

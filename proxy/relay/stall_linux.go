@@ -39,7 +39,7 @@ func (q *sendQueue) stall() time.Duration {
 	return time.Duration(max(q.state.Load(), 1)-1) * time.Millisecond
 }
 
-func (p *loopPair) clientStall() time.Duration { return p.window.queue.stall() }
+func (p *loopPair) clientStall() time.Duration { return p.clientWindow.queue.stall() }
 
 func (s *loopStream) stall() time.Duration {
 	info, err := s.group.loop.kernel.tcpInfo(int(s.fd))

@@ -44,7 +44,7 @@ func TestAClientThatStillAcknowledgesKeepsItsDataAfterItsEndpointHasClosed(t *te
 		"on a slow link":         {unix.TCPInfo{Unacked: 1, Last_ack_recv: 10_000}, false},
 		"writing to its storage": {unix.TCPInfo{Notsent_bytes: 1, Probes: 1, Last_ack_recv: 60_000}, false},
 	} {
-		if got := p.outlivesEndpoint(&test.info); got != test.ends {
+		if got := p.isDeadAtBothEnds(&test.info); got != test.ends {
 			t.Errorf("%s: the pair ends: %t, want %t", name, got, test.ends)
 		}
 	}

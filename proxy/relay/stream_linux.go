@@ -29,27 +29,27 @@ type loopStream struct {
 	charged      int32 // bytes charged to the memory budget for plain and wire
 	doublings    uint8 // the size of the next read is minRead << doublings
 
-	readable        bool // epoll has reported input that may not be read yet
-	readFully       bool // read until EAGAIN, since there may be more after a short read
+	readable        bool // epoll has reported input, which may still be unread
+	mustDrain       bool // read until EAGAIN, because a short read may stop before urgent data or EOF
 	paused          bool
 	queued          bool // in streamSet.moreToRead
 	dirty           bool // in loopGroup.dirty
 	socketFull      bool // the socket did not accept everything; an event comes when it does
 	peerEnded       bool
-	closed          bool // Close or Abort was called: nothing more is received
+	closeCalled     bool // or Abort: nothing more is received
 	broken          bool // a write failed: the rest is dropped
 	closeNotifySent bool
 	finSent         bool
 	mustClose       bool // close the socket at the end of the turn
 	detached        bool // it is being handed over or joined: nothing is read or written
-	finished        bool // closed, and Ended was called
+	finished        bool // the socket is closed, and Ended was called
 }
 
-// begin adds s to the loop. registered says that the loop's epoll instance already watches the socket.
-func (s *loopStream) begin(newHandler func(Stream) Handler, unread leftOver, registered bool) {
+// start adds s to the loop. registered says that the loop's epoll instance already watches the socket.
+func (s *loopStream) start(newHandler func(Stream) Handler, unread leftOver, registered bool) {
 	l := s.group.loop
 	set := &l.streams
-	s.group.streams++
+	s.group.streamCount++
 	s.group.register() // The group may have been released since the stream was given to it.
 	if n := len(set.free); n > 0 {
 		s.slot = set.free[n-1]
@@ -69,7 +69,7 @@ func (s *loopStream) begin(newHandler func(Stream) Handler, unread leftOver, reg
 		op = unix.EPOLL_CTL_MOD
 	}
 	l.generations.renew(s.slot, streamEvent)
-	if err := l.watch(op, int(s.fd), true, s.slot, streamEvent); err != nil {
+	if err := l.watch(op, int(s.fd), withWriteEvents, s.slot, streamEvent); err != nil {
 		s.closeSoon(os.NewSyscallError("epoll_ctl", err))
 		return
 	}
@@ -97,7 +97,7 @@ func (s *loopStream) Close() {
 	if s.finished {
 		return
 	}
-	s.closed = true
+	s.closeCalled = true
 	s.beginEnding(net.ErrClosed)
 	s.endWithin(s.group.loop.relay.grace.stream)
 	s.readLater() // to see the peer's EOF, also while paused
@@ -108,7 +108,7 @@ func (s *loopStream) Abort() {
 	if s.finished {
 		return
 	}
-	s.closed, s.broken = true, true
+	s.closeCalled, s.broken = true, true
 	s.dropOutput()
 	s.closeSoon(net.ErrClosed)
 }
@@ -121,16 +121,16 @@ func (s *loopStream) readLater() {
 	}
 }
 
-// pump reads from the socket and calls the handler, for at most turnShare bytes.
+// pump reads from the socket and calls the handler, for at most maxBytesPerTurn bytes.
 func (s *loopStream) pump() {
 	l := s.group.loop
-	for share := turnShare; s.mayRead(); {
+	for share := maxBytesPerTurn; s.mayRead(); {
 		if share <= 0 {
 			s.readLater()
 			return
 		}
 		size := minRead << s.doublings
-		n, err := rawRead(int(s.fd), l.in.take(size))
+		n, err := rawRead(int(s.fd), l.readBuffer.take(size))
 		switch {
 		case err == unix.EINTR:
 			continue
@@ -145,33 +145,33 @@ func (s *loopStream) pump() {
 			return
 		}
 		share -= n
-		l.sample.countStream(n)
-		if n < size && !s.readFully {
-			s.readable = false // see loopPair.pump
+		l.loadSample.countStream(n)
+		if n < size && !s.mustDrain {
+			s.readable = false // A short read has emptied the socket.
 		}
 		if n == size && s.doublings < maxDoublings {
 			s.doublings++
 		}
-		s.handleInput(l.in[:n], nil)
+		s.handleInput(l.readBuffer[:n], nil)
 	}
 }
 
 func (s *loopStream) mayRead() bool {
-	return s.readable && !s.peerEnded && !s.mustClose && !s.finished && !s.detached && (!s.paused || s.closed)
+	return s.readable && !s.peerEnded && !s.mustClose && !s.finished && !s.detached && (!s.paused || s.closeCalled)
 }
 
 // handleInput gives the handler the payload in b, which was read from the socket. readErr is the error or io.EOF that follows b, or nil.
 func (s *loopStream) handleInput(b []byte, readErr error) {
 	switch {
-	case s.closed: // b is dropped
+	case s.closeCalled: // b is dropped
 	case s.tls == nil:
 		if len(b) > 0 {
 			s.receive(b)
 		}
 	case s.tls.records != nil:
-		readErr = s.open(b, readErr)
+		readErr = s.decryptAndReceive(b, readErr)
 	default:
-		readErr = s.openStd(b, readErr)
+		readErr = s.decryptStdAndReceive(b, readErr)
 	}
 	switch {
 	case readErr == nil:
@@ -184,12 +184,12 @@ func (s *loopStream) handleInput(b []byte, readErr error) {
 	}
 }
 
-// open decrypts b with package record, and openStd with crypto/tls. Both return the error that follows the payload.
-func (s *loopStream) open(b []byte, readErr error) error {
+// decryptAndReceive uses package record, and decryptStdAndReceive uses crypto/tls. Both return the error that follows the payload.
+func (s *loopStream) decryptAndReceive(b []byte, readErr error) error {
 	l := s.group.loop
 	plain, err := l.decrypt(s.tls, b)
-	s.queueTLSReply(l.work.Reply)
-	l.work.Reply = l.work.Reply[:0]
+	s.queueTLSReply(l.tlsBuffers.Reply)
+	l.tlsBuffers.Reply = l.tlsBuffers.Reply[:0]
 	if len(plain) > 0 {
 		s.receive(plain)
 	}
@@ -199,20 +199,20 @@ func (s *loopStream) open(b []byte, readErr error) error {
 	return readErr
 }
 
-func (s *loopStream) openStd(b []byte, readErr error) error {
+func (s *loopStream) decryptStdAndReceive(b []byte, readErr error) error {
 	l, t := s.group.loop, s.tls
-	t.under.unread, t.under.readErr = b, readErr
+	t.transport.unread, t.transport.readErr = b, readErr
 	for {
-		n, err := t.std.Read(l.plain.take(record.MaxPayload))
-		s.queueTLSReply(l.staged)
-		l.staged = l.staged[:0]
+		n, err := t.stdTLS.Read(l.plain.take(record.MaxPayload))
+		s.queueTLSReply(l.encrypted) // what crypto/tls wrote during the read
+		l.encrypted = l.encrypted[:0]
 		if n > 0 {
 			s.receive(l.plain[:n])
 		}
 		switch {
 		case err == errNoData:
-			t.under.unread = nil // it is a slice of the loop's buffer
-			t.switchRecords()
+			t.transport.unread = nil // it is a slice of the loop's buffer
+			t.tryReplaceStdTLS()
 			return nil
 		case err != nil:
 			return truncationAsEOF(err)
@@ -222,7 +222,7 @@ func (s *loopStream) openStd(b []byte, readErr error) error {
 
 func (s *loopStream) receive(b []byte) {
 	s.lastReceived = s.group.loop.now
-	if s.closed {
+	if s.closeCalled {
 		return
 	}
 	s.group.hadEvent = true
@@ -234,7 +234,7 @@ func (s *loopStream) beginEnding(err error) {
 	if s.err == nil {
 		s.err = err
 	}
-	s.markDirty()
+	s.scheduleFlush()
 }
 
 // closeSoon closes the stream at the end of this turn.
@@ -253,16 +253,18 @@ func (s *loopStream) endWithin(d time.Duration) {
 	s.closeBy = min(s.closeBy, until)
 }
 
-// flushAndAdvance sends what is queued. If the stream is ending, it then takes the next step: close_notify, FIN, or closing the socket.
-func (s *loopStream) flushAndAdvance() {
+// flushAndContinueClose sends what is queued. An ending stream then takes its next step: close_notify, FIN, or closing the socket.
+func (s *loopStream) flushAndContinueClose() {
 	if s.finished || s.detached {
 		return
 	}
 	s.flush()
-	switch {
-	case s.err == nil:
+	if s.err == nil {
 		return
-	case s.mustClose, s.broken && (s.peerEnded || s.closed || s.paused):
+	}
+	wantsInput := !s.peerEnded && !s.closeCalled && !s.paused
+	switch {
+	case s.mustClose, s.broken && !wantsInput:
 		s.finish()
 		return
 	case s.broken: // keep receiving what the peer sent before
@@ -272,8 +274,8 @@ func (s *loopStream) flushAndAdvance() {
 		s.closeNotifySent = true
 		l := s.group.loop
 		s.tls.closeNotify(l)
-		s.wire.add(l, l.staged)
-		l.staged = l.staged[:0]
+		s.wire.add(l, l.encrypted)
+		l.encrypted = l.encrypted[:0]
 		s.flush()
 	}
 	switch {
@@ -290,13 +292,13 @@ func (s *loopStream) flushAndAdvance() {
 func (s *loopStream) finish() {
 	g, l := s.group, s.group.loop
 	s.finished = true
-	g.streams--
+	g.streamCount--
 	s.dropOutput()
-	rawClose(int(s.fd)) // This removes it from epoll, unless a copy is open; see generations.
+	rawClose(int(s.fd)) // This removes it from epoll, unless a duplicate descriptor is open; see [generations].
 	l.streams.bySlot[s.slot] = nil
 	l.streams.free = append(l.streams.free, s.slot)
 	if s.tls != nil {
-		l.charge(&s.tls.charged, 0)
+		l.releaseCharge(&s.tls.charged)
 	}
 	s.tls = nil // to free memory, because the handler may keep the stream
 	g.hadEvent = true

@@ -116,7 +116,7 @@ func TestAnIdleStreamDerivesItsKeysAgain(t *testing.T) {
 		must.Succeed(t, err)
 		g.do(t, func() {
 			s := h.Stream.(*loopStream)
-			s.lastReceived -= keepCiphersShort
+			s.lastReceived -= shortCipherLifetime
 			for range 2 {
 				s.group.loop.sweepStreams(1)
 			}

@@ -13,7 +13,6 @@ import (
 // The callbacks (events) of all streams in a group must run one at a time. Here a lock for each group ensures that, and each stream has a
 // reading and a writing goroutine.
 
-// portableGroups are the groups of a relay.
 type portableGroups struct {
 	mu    sync.Mutex
 	all   []*portableGroup
@@ -143,11 +142,11 @@ func (g *portableGroup) readInbox() {
 
 // Add implements Group.
 func (g *portableGroup) Add(c net.Conn, begin func(Stream) Handler) error {
-	e, ok := unwrapConn(c)
+	layers, ok := unwrapConn(c)
 	if !ok {
 		return errNotRelayConn
 	}
-	s := &portableStream{group: g, conn: c, layers: e}
+	s := &portableStream{group: g, conn: c, layers: layers}
 	s.changed.L = &g.mu
 	g.relay.active.Add(1)
 	if !g.Do(func() {
@@ -155,7 +154,7 @@ func (g *portableGroup) Add(c net.Conn, begin func(Stream) Handler) error {
 		s.handler = begin(s)
 		go s.run()
 	}) {
-		e.conn.Close()
+		layers.conn.Close()
 		g.relay.active.Done()
 		return net.ErrClosed
 	}

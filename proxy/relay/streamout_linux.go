@@ -5,7 +5,7 @@ package relay
 // queue holds bytes on their way to a socket. An empty queue has no buffer.
 type queue struct {
 	b    []byte
-	sent int // bytes at the front of b
+	sent int // b[:sent] has been sent
 }
 
 const (
@@ -65,16 +65,16 @@ func (l *loop) returnBuffer(b []byte) {
 
 // Write implements Stream.
 func (s *loopStream) Write(b []byte) {
-	if s.closed || s.broken || s.closeNotifySent || s.finished {
-		return
+	if s.closeCalled || s.broken || s.closeNotifySent || s.finished {
+		return // The stream is ending, so b is dropped.
 	}
 	if s.tls != nil {
 		s.plain.add(s.group.loop, b)
 	} else {
 		s.wire.add(s.group.loop, b)
 	}
-	s.markDirty()
-	if n := s.unsent(); n >= maxQueued || n >= throttledUnsent && s.group.loop.backlogs.Scarce() {
+	s.scheduleFlush()
+	if n := s.unsent(); n >= maxQueued || n >= throttledUnsent && s.group.loop.backlogMemory.Scarce() {
 		s.flush()
 	}
 }
@@ -89,8 +89,8 @@ func (s *loopStream) Backlog() int {
 
 func (s *loopStream) unsent() int { return s.plain.size() + s.wire.size() }
 
-// markDirty schedules flushAndAdvance for the end of the turn.
-func (s *loopStream) markDirty() {
+// scheduleFlush has flushAndContinueClose run at the end of the turn.
+func (s *loopStream) scheduleFlush() {
 	if !s.dirty {
 		s.dirty = true
 		s.group.dirty = append(s.group.dirty, s)
@@ -107,7 +107,7 @@ func (s *loopStream) queueTLSReply(records []byte) {
 		return
 	}
 	s.wire.add(s.group.loop, records)
-	s.markDirty()
+	s.scheduleFlush()
 }
 
 // flush sends what is queued, as far as the socket accepts it.
@@ -120,10 +120,10 @@ func (s *loopStream) flush() {
 			s.sendPlain()
 		}
 	}
-	l.charge(&s.charged, cap(s.plain.b)+cap(s.wire.b))
+	l.setCharge(&s.charged, cap(s.plain.b)+cap(s.wire.b)) // to the memory budget
 }
 
-// sendPlain encrypts and sends the next piece of payload.
+// sendPlain encrypts the next piece of payload into loop.encrypted, and sends it.
 func (s *loopStream) sendPlain() {
 	l := s.group.loop
 	piece := s.plain.unsent()
@@ -133,22 +133,22 @@ func (s *loopStream) sendPlain() {
 		return
 	}
 	s.plain.drop(l, len(piece))
-	if n := s.send(l.staged); n < len(l.staged) && !s.broken {
-		s.wire.add(l, l.staged[n:])
+	if n := s.send(l.encrypted); n < len(l.encrypted) && !s.broken {
+		s.wire.add(l, l.encrypted[n:])
 	}
-	if cap(l.staged) > 2*maxRead {
-		l.staged = nil
+	if cap(l.encrypted) > 2*maxRead {
+		l.encrypted = nil
 	}
-	l.staged = l.staged[:0]
+	l.encrypted = l.encrypted[:0]
 }
 
 func (s *loopStream) send(b []byte) (n int) {
-	n, err := writeSome(int(s.fd), b, 0)
+	n, err := writeSome(int(s.fd), b, noFlags)
 	if err != nil {
 		s.writeFailed(err)
 		return 0
 	}
-	s.group.loop.backlogs.Pass(n)
+	s.group.loop.backlogMemory.Pass(n) // The bytes may now occupy kernel buffers.
 	s.socketFull = n < len(b)
 	return n
 }
@@ -160,7 +160,7 @@ func (s *loopStream) resumeWriting() {
 	switch {
 	case s.socketFull:
 	case s.err != nil:
-		s.markDirty()
+		s.scheduleFlush()
 	default:
 		s.group.hadEvent = true
 		s.handler.Drained()
@@ -179,5 +179,5 @@ func (s *loopStream) dropOutput() {
 	s.socketFull = false
 	s.plain.drop(s.group.loop, s.plain.size())
 	s.wire.drop(s.group.loop, s.wire.size())
-	s.group.loop.charge(&s.charged, 0)
+	s.group.loop.releaseCharge(&s.charged)
 }

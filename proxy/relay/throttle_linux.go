@@ -25,26 +25,28 @@ const (
 	throttledUnsent = 2 * throttledRead
 )
 
-// charge sets the budget's charge for one buffer to size bytes. *charged holds the buffer's current charge.
-func (l *loop) charge(charged *int32, size int) {
+// setCharge sets the budget's charge for one buffer to size bytes. *charged holds the buffer's current charge.
+func (l *loop) setCharge(charged *int32, size int) {
 	if more := size - int(*charged); more != 0 {
 		*charged = int32(size)
-		l.backlogs.Add(more)
+		l.backlogMemory.Add(more)
 	}
 }
+
+func (l *loop) releaseCharge(charged *int32) { l.setCharge(charged, 0) }
 
 // chargeBuffers charges the buffers of a pair that comes to the loop.
 func (l *loop) chargeBuffers(p *loopPair) {
 	if r := p.rewriting(); r != nil {
-		l.charge(&r.charged, r.Rewriter.Buffered())
+		l.setCharge(&r.charged, r.Rewriter.Buffered())
 	}
 	for i := range p.sides {
 		s := &p.sides[i]
 		if s.backlog != nil {
-			l.charge(&s.backlog.charged, cap(s.backlog.pending))
+			l.setCharge(&s.backlog.charged, cap(s.backlog.pending))
 		}
 		if s.tls != nil && s.tls.records != nil {
-			l.charge(&s.tls.charged, s.tls.records.Buffered())
+			l.setCharge(&s.tls.charged, s.tls.records.Buffered())
 		}
 	}
 }
@@ -52,49 +54,50 @@ func (l *loop) chargeBuffers(p *loopPair) {
 // releaseBuffers releases the budget's charges for the buffers of a pair that leaves the loop.
 func (l *loop) releaseBuffers(p *loopPair) {
 	if r := p.rewriting(); r != nil {
-		l.charge(&r.charged, 0)
+		l.releaseCharge(&r.charged)
 	}
 	for i := range p.sides {
 		s := &p.sides[i]
 		if s.backlog != nil {
-			l.charge(&s.backlog.charged, 0)
+			l.releaseCharge(&s.backlog.charged)
 		}
 		if s.tls != nil {
-			l.charge(&s.tls.charged, 0)
+			l.releaseCharge(&s.tls.charged)
 		}
 	}
 }
 
-// throttledSize throttles side i, and returns how many bytes to read from it. 0 means to wait for the next epoll event of either socket.
-func (p *loopPair) throttledSize(i int) int {
+// throttle throttles side i, and returns how many bytes to read from it. 0 means to wait for the next epoll event of either socket.
+func (p *loopPair) throttle(i int) int {
 	src, dst := &p.sides[i], &p.sides[1-i]
 	if dst.backlog != nil && dst.backlog.pipe != nil {
-		p.endSplice(i)
+		p.endSpliceFrom(i)
 	}
 	if !src.throttled {
-		src.throttled, src.fullReads = true, 0
+		src.throttled = true
+		src.fullReads = 0 // Later reads start small again.
 		rawSetInt(int(dst.fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, throttledUnsent)
 		// Freeze the size of the receive buffer (Linux 5.14). Shrinking it would drop data that the advertised window has allowed.
 		rawSetInt(int(src.fd), unix.SOL_SOCKET, unix.SO_BUF_LOCK, unix.SOCK_RCVBUF_LOCK)
 	}
 	if !dst.writeEnded && !p.forwardingEnded && !writable(int(dst.fd)) { // Bytes that will be dropped need not wait for dst.
-		p.owner().backlogs.CountRefusal()
+		p.owner().backlogMemory.CountRefusal() // The statistics count a delay as a refusal.
 		p.watchWritable(dst)
 		return 0
 	}
-	if src.tls == nil || src.tls.records == nil {
+	if src.tls == nil || src.tls.usesStdTLS() {
 		return throttledRead
 	}
-	return p.wholeRecordsSize(src)
+	return p.peekWholeRecords(src)
 }
 
-// wholeRecordsSize returns how many bytes to read from s so that the read ends between two TLS records, or 0 to wait. A partial record
+// peekWholeRecords returns how many bytes to read from s so that the read ends between two TLS records, or 0 to wait. A partial record
 // would need a buffer for as long as the peer takes to complete it.
-func (p *loopPair) wholeRecordsSize(s *side) int {
+func (p *loopPair) peekWholeRecords(s *side) int {
 	if missing := s.tls.records.Missing(); missing > 0 {
 		return missing
 	}
-	in := p.owner().in.take(record.MaxRecord)
+	in := p.owner().readBuffer.take(record.MaxRecord)
 	n, err := rawPeek(int(s.fd), in)
 	if err != nil && err != unix.EAGAIN && err != unix.EINTR { // the kernel reports an error only once
 		p.sideFailed(int(p.indexOf(s)), os.NewSyscallError("read", err))
@@ -103,8 +106,10 @@ func (p *loopPair) wholeRecordsSize(s *side) int {
 	if size := record.Whole(in[:n], throttledRead); size > 0 {
 		return size
 	}
-	// Read a partial record if its rest would never come: at EOF, with an oversized record, or if the receive window may be closed.
-	if err != unix.EAGAIN && (n == 0 || n == len(in) || s.readFully || !receiveWindowOpen(int(s.fd))) {
+	// Read a partial record if its rest may never come.
+	atEOF, oversized := n == 0, n == len(in)
+	endOrUrgentDataAhead := s.mustDrain
+	if err != unix.EAGAIN && (atEOF || oversized || endOrUrgentDataAhead || !receiveWindowOpen(int(s.fd))) {
 		return max(n, 1)
 	}
 	s.readable = false
@@ -118,7 +123,7 @@ func receiveWindowOpen(fd int) bool {
 	size := uint32(unsafe.Sizeof(info))
 	_, _, errno := unix.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO,
 		uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
-	return errno == 0 && info.used < info.limit/3
+	return errno == 0 && info.used < info.limit/3 // well below half
 }
 
 // unthrottle lets side i be read in the normal way again.

@@ -22,7 +22,7 @@ func leave(t *testing.T, r *Relay, free int64) {
 	r.budget.Update(func() budget.Measurement {
 		return budget.Measurement{Free: budget.Amount{Memory: free, Files: 1000}, Limit: budget.Amount{Files: 1000}}
 	})
-	inFirstLoop(r, r.loops[0].backlogs.Settle)
+	inFirstLoop(r, r.loops[0].backlogMemory.Settle)
 }
 
 func inFirstLoop(r *Relay, f func()) {

@@ -11,14 +11,14 @@ import (
 const (
 	// sweepTicks is how many ticks [loop.sweep] takes to visit all pairs.
 	sweepTicks = int(5 * time.Second / tick)
-	// maxIdleTicks limits how many skipped ticks the sweep catches up on. An idle loop with pairs never skips so many.
-	maxIdleTicks = 2 * idleWakeTicks
+	// maxCatchUpTicks limits how many skipped ticks the sweep catches up on. Only an empty loop skips so many.
+	maxCatchUpTicks = 2 * idleWakeTicks
 )
 
 // wakeTime returns when the loop needs a turn even without an event, or the zero time if it never does.
 func (l *loop) wakeTime() time.Time {
 	// Each tick publishes the loop's load and memory charges to other goroutines. Ticks must not stop while those values are stale.
-	upToDate := l.load.Load() == 0 && l.backlogs.Settled()
+	upToDate := l.load.Load() == 0 && l.backlogMemory.Settled()
 	if l.isEmpty() && upToDate {
 		return time.Time{}
 	}
@@ -32,42 +32,44 @@ func (l *loop) isEmpty() bool {
 // nextDue returns the next tick at which something must be done. The sweep can wait for the next multiple of idleWakeTicks.
 func (l *loop) nextDue() int64 {
 	setupsNeedTicks := len(l.handshakes) > 0
-	if setupsNeedTicks || l.load.Load() >= spareLoad || l.backlogs.Scarce() || slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
+	if setupsNeedTicks || l.load.Load() >= spareLoad || l.backlogMemory.Scarce() ||
+		slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
 		return l.now + 1
 	}
 	untilIdleWake := idleWakeTicks - l.now%idleWakeTicks
-	return earlier(l.now+untilIdleWake, earlier(l.wheel.next(untilIdleWake), l.coroutineWheel.next(untilIdleWake)))
+	pairTimeout, setupTimeout := l.wheel.next(untilIdleWake), l.coroutineWheel.next(untilIdleWake) // noDeadline if none is that near
+	return earlier(l.now+untilIdleWake, earlier(pairTimeout, setupTimeout))
 }
 
 // beginTick starts the work of the current tick, and of any ticks that were skipped.
 func (l *loop) beginTick() {
 	elapsedTicks := l.now - l.lastTick
 	l.wheelBehind = true
-	l.sweepLeft = sweepShare(len(l.pairs), elapsedTicks)
+	l.sweepLeft = slotsToSweep(len(l.pairs), elapsedTicks)
 	l.coroutineWheel.advance(l.now)
-	l.backlogs.Settle()
+	l.backlogMemory.Settle()
 	l.tickGroups(elapsedTicks)
 	l.stopUnusedCoroutines()
 	// The load is the busy share of the time, in thousandths. A high load moves pairs to other loops, where they stay. Setting up
 	// connections is no reason for that, because it has a lower priority and is soon over, so its time is left out.
 	l.load.Store(int32(max(l.busy-l.setupTime, 0) * 1000 / (time.Duration(elapsedTicks) * tick)))
-	l.worked.Add(int64(l.busy))
+	l.totalBusy.Add(int64(l.busy))
 	l.busy, l.setupTime, l.lastTick = 0, 0, l.now
-	l.shedWork()
-	l.shedSurplus()
-	l.regather(elapsedTicks)
+	l.shedByLoad()
+	l.shedByPairCount()
+	l.returnPairsToFirstLoop(elapsedTicks)
 }
 
-// sweepShare returns how many entries of a table of n pairs or streams a sweep has to visit after elapsedTicks.
-func sweepShare(n int, elapsedTicks int64) int {
-	return min((n/sweepTicks+1)*int(min(elapsedTicks, maxIdleTicks)), n)
+// slotsToSweep returns how many entries of a table of n pairs or streams a sweep has to visit after elapsedTicks.
+func slotsToSweep(n int, elapsedTicks int64) int {
+	return min((n/sweepTicks+1)*int(min(elapsedTicks, maxCatchUpTicks)), n)
 }
 
 func (l *loop) tickContinues() bool { return l.wheelBehind || len(l.overdue) > 0 || l.sweepLeft > 0 }
 
 func (l *loop) continueTick() {
 	if l.wheelBehind {
-		l.wheelBehind = l.wheel.advanceSome(l.now, cheapPerTurn)
+		l.wheelBehind = l.wheel.advanceSome(l.now, maxCheapItemsPerTurn)
 	}
 	l.endOverdue()
 	l.sweep()
@@ -76,7 +78,7 @@ func (l *loop) continueTick() {
 // endOverdue handles the next pairs whose timeout the timer wheel has reported. The wheel's callback cannot close them itself, because it
 // must not call the wheel.
 func (l *loop) endOverdue() {
-	batch := takeFirst(&l.overdue, perTurn)
+	batch := takeFirst(&l.overdue, maxItemsPerTurn)
 	for _, p := range batch {
 		if l.isRelaying(p) { // Otherwise it has ended, or is scheduled again when a loop resumes relaying it.
 			p.endIfDue()
@@ -89,34 +91,33 @@ func (l *loop) endOverdue() {
 func (p *loopPair) endIfDue() {
 	l := p.owner()
 	switch due := p.nextDeadline(); {
-	case due == 0:
+	case due == noDeadline:
 	case l.now < due:
 		l.wheel.schedule(p, due)
 	case p.lingerUntil != 0 && l.now >= int64(p.lingerUntil):
 		p.finish()
 	case p.pendingClose != nil && l.now >= p.pendingClose.deadline:
-		p.checkDeadline()
+		p.handleGracefulDeadline()
 	default:
 		p.setReason(IdleTimeout, nil)
 		p.abort()
 	}
 }
 
-// sweep visits the next batch of pairs. It applies postponed TCP keepalive settings, releases idle TLS ciphers, checks for clients that
-// accept no data, and ends throttling once memory is no longer scarce.
+// sweep visits the next batch of pairs.
 func (l *loop) sweep() {
 	if l.sweepLeft == 0 {
 		return
 	}
 	cipherLifetime := l.relay.cipherLifetime()
-	for range min(l.sweepLeft, perTurn) {
+	for range min(l.sweepLeft, maxItemsPerTurn) {
 		l.sweepLeft--
 		l.lastSwept = (l.lastSwept + 1) % len(l.pairs)
 		if p := l.pairs[l.lastSwept]; p != nil {
-			l.startProbes(p)
+			l.applyPostponedKeepAlive(p)
 			p.releaseCiphers(cipherLifetime)
-			p.watchWindow()
-			if !l.backlogs.Scarce() {
+			p.watchWindow() // checks for a client that accepts no data
+			if !l.backlogMemory.Scarce() {
 				p.resumeThrottled()
 			}
 		}

@@ -99,7 +99,7 @@ func TestAnEmptyLoopSleepsForGoodOnlyAfterItHasSettled(t *testing.T) {
 	t.Parallel()
 	for name, leave := range map[string]func(*loop){
 		"load":     func(l *loop) { l.load.Store(fullLoad) },
-		"a charge": func(l *loop) { l.backlogs.Add(1); l.backlogs.Add(-1) },
+		"a charge": func(l *loop) { l.backlogMemory.Add(1); l.backlogMemory.Add(-1) },
 	} {
 		onMachine(t, 1, func(t *testing.T, m *rigged) {
 			l := m.Relay.loops[0]

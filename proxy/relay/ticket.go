@@ -17,7 +17,7 @@ type delayedTicket struct {
 // DelayTicket makes [Relay.Handshake] hold back the TLS 1.3 session ticket until the first write after the handshake. That write must come
 // before [Relay.Add]. DelayTicket has no effect on a connection outside an event loop.
 func (c *Conn) DelayTicket() {
-	if c.tcp == nil {
+	if c.inLoop() {
 		c.ticket = new(delayedTicket)
 	}
 }

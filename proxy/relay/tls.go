@@ -23,11 +23,11 @@ type TLS struct {
 
 // LimitRecords sets the maximum payload of the records that are sent after [Relay.Handshake], up to [record.MaxPayload]. A client can ask
 // for less. 0 means a size that suits most devices.
-func (c *Conn) LimitRecords(payload int) { c.maxPayload = uint16(payload) }
+func (c *Conn) LimitRecords(payload int) { c.maxRecordPayload = uint16(payload) }
 
 // UseStdRecords makes c keep using crypto/tls after the handshake, so that its keys are never extracted. It must be called before
 // [Relay.Handshake] or [Relay.ClientHandshake]. Such a connection cannot be detached, for example to hand it to the next process.
-func (c *Conn) UseStdRecords() { c.stdRecords = true }
+func (c *Conn) UseStdRecords() { c.keepStdTLS = true }
 
 // ExpectHandshake announces that [Relay.Handshake] will be called for c. If handshakes have to queue, c can then wait without occupying a
 // coroutine. Call it between [Acceptor.Accept] and [Relay.Go].
@@ -40,28 +40,26 @@ func (c *Conn) ExpectHandshake() { c.socket.expectsHandshake = true }
 // After an error, which may be a [*HandshakeError], the state has the server name that the client asked for. If no version was agreed on,
 // it has the client's newest version.
 //
-// The ticket keys are those of the configuration in use, which is config or what its GetConfigForClient returns.
-//
-// If beforeFull is not nil, it is called once if the handshake resumes no session, before the expensive step: a signature, or the
-// decryption of a key. It may wait with [Conn.Park] and set another deadline. Its error ends the handshake.
-func (r *Relay) Handshake(c *Conn, config *tls.Config, beforeFull func() error) (net.Conn, tls.ConnectionState, error) {
-	h := &handshakeHooks{conn: c, config: config, beforeFull: beforeFull}
-	if len(r.loops) > 0 && !c.stdRecords {
+// If beforeFullHandshake is not nil, it is called once if the handshake resumes no session, before the expensive step: a signature, or
+// the decryption of a key. It may wait with [Conn.Park] and set another deadline. Its error ends the handshake.
+func (r *Relay) Handshake(c *Conn, config *tls.Config, beforeFullHandshake func() error) (net.Conn, tls.ConnectionState, error) {
+	h := &handshakeHooks{conn: c, config: config, beforeFullHandshake: beforeFullHandshake}
+	if len(r.loops) > 0 && !c.keepStdTLS {
 		h.secrets = new(secrets)
 	}
-	std := tls.Server(c, r.serverConfig)
-	t := &transcript{hooks: h, secrets: h.secrets}
+	std := tls.Server(c, r.serverConfig) // It defers to h.config, even for the ticket keys.
+	t := &tlsObserver{hooks: h, secrets: h.secrets}
 	err := c.runHandshake(std, t)
 	state := std.ConnectionState()
 	if err != nil {
-		state.Version = cmp.Or(state.Version, t.received.newestVersion())
-		state.ServerName = cmp.Or(state.ServerName, ServerName(t.received))
+		state.Version = cmp.Or(state.Version, t.receivedHello.newestVersion())
+		state.ServerName = cmp.Or(state.ServerName, ServerName(t.receivedHello))
 		return std, state, h.withCertificate(err)
 	}
 	h.hello = nil // A StdTLS keeps the hooks through its configuration, and would keep the whole ClientHello for as long as it lives.
-	limit := t.received.maxPayload(state.Version, c.maxPayload)
+	limit := t.receivedHello.maxPayload(state.Version, c.maxRecordPayload)
 	if h.secrets != nil {
-		if rec := h.secrets.switchRecords(state, t, false); rec != nil {
+		if rec := h.secrets.newRecordLayer(state, t, asServer); rec != nil {
 			rec.LimitPayload(limit)
 			return &TLS{Conn: c, rec: rec}, state, nil
 		}
@@ -71,15 +69,15 @@ func (r *Relay) Handshake(c *Conn, config *tls.Config, beforeFull func() error) 
 
 // ClientHandshake performs the client's part of a TLS handshake over c, like [Relay.Handshake]. With TLS 1.3 it returns a *tls.Conn,
 // because only crypto/tls can store the session tickets that follow the handshake. [Relay.Add] and [Group] switch to package record once
-// payload has arrived. After [Conn.UseStdRecords], the result is always a *tls.Conn, and there is no switch.
+// payload has arrived. After [Conn.UseStdRecords], there is no switch.
 func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	if len(r.loops) == 0 {
 		std := tls.Client(c, config)
 		return std, std.Handshake()
 	}
-	if c.stdRecords {
+	if c.keepStdTLS {
 		std := tls.Client(c, config)
-		return std, c.runHandshake(std, new(transcript))
+		return std, c.runHandshake(std, new(tlsObserver))
 	}
 	s := &secrets{isClient: true}
 	config = config.Clone()
@@ -88,27 +86,27 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 		config.ClientSessionCache = sessionCache{config.ClientSessionCache, s}
 	}
 	std := tls.Client(c, config)
-	t := &transcript{secrets: s}
+	t := &tlsObserver{secrets: s}
 	if err := c.runHandshake(std, t); err != nil {
 		return std, err
 	}
 	state := std.ConnectionState()
 	if state.Version == tls.VersionTLS13 {
-		c.handshake = s.deferSwitch(state, t)
+		c.tlsObserver = s.deferSwitch(state, t)
 		return std, nil
 	}
-	s.recoverMaster()
-	if rec := s.switchRecords(state, t, true); rec != nil {
+	s.fallBackToEncodedMaster() // The key log omits the master secret of a resumed session.
+	if rec := s.newRecordLayer(state, t, asClient); rec != nil {
 		return &TLS{Conn: c, rec: rec}, nil
 	}
 	return std, nil
 }
 
 // runHandshake performs the handshake of std, which wraps c, and lets t see the bytes in both directions.
-func (c *Conn) runHandshake(std *tls.Conn, t *transcript) error {
-	c.handshake = t
+func (c *Conn) runHandshake(std *tls.Conn, t *tlsObserver) error {
+	c.tlsObserver = t
 	err := std.Handshake()
-	c.handshake = nil
+	c.tlsObserver = nil
 	return err
 }
 
@@ -126,7 +124,7 @@ func (t *TLS) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Unread makes b the next payload to be read, before other payload that was unread already. The connection owns the slice.
+// Unread makes b the next payload to be read, even before that of an earlier Unread. The connection owns the slice.
 func (t *TLS) Unread(b []byte) { t.plain = append(b, t.plain...) }
 
 // receive waits for bytes and decrypts the records that they complete. It returns only timeouts, after which reading may go on.

@@ -6,13 +6,13 @@ import "github.com/mqedge/mqedge/proxy/relay/record"
 //
 //   - Package record handles TLS 1.2 and 1.3, except for CBC suites.
 //   - crypto/tls handles the rest, and everything after [Conn.UseStdRecords]. It never touches the socket. The loop puts the received bytes
-//     into under.unread, and crypto/tls reads them until it gets errNoData.
+//     into transport.unread, and crypto/tls reads them until it gets errNoData.
 //
-// Both append (stage) their encrypted output to loop.staged, and the caller sends it.
+// Both append their output to loop.encrypted, and the caller sends it.
 type tlsSide struct {
-	records *record.State // nil if crypto/tls handles the records
-	std     *StdTLS
-	under   *Conn // the connection that std wraps
+	records   *record.State // nil if crypto/tls handles the records
+	stdTLS    *StdTLS
+	transport *Conn // the connection that stdTLS wraps
 
 	charged int32 // bytes charged to the memory budget for an incomplete record
 }
@@ -30,43 +30,47 @@ func newRecordSide(rec *record.State) *tlsSide {
 	return &both.side
 }
 
-func (e connLayers) tlsSide() *tlsSide {
+func (t *tlsSide) usesStdTLS() bool { return t.records == nil }
+
+// tlsSide returns nil for plain TCP.
+func (layers connLayers) tlsSide() *tlsSide {
 	switch {
-	case e.switched != nil:
-		return newRecordSide(e.switched.rec)
-	case e.std != nil:
-		return &tlsSide{std: e.std, under: e.conn}
+	case layers.ownTLS != nil:
+		return newRecordSide(layers.ownTLS.rec)
+	case layers.stdTLS != nil:
+		return &tlsSide{stdTLS: layers.stdTLS, transport: layers.conn}
 	}
 	return nil
 }
 
-func (e connLayers) leftOver() leftOver {
-	rest := leftOver{bytes: e.conn.unread}
-	e.conn.unread = nil
-	if e.switched != nil {
-		rest.plain, rest.err = e.switched.plain, e.switched.err
+// takeLeftOver takes the input that was read from the socket but not consumed.
+func (layers connLayers) takeLeftOver() leftOver {
+	rest := leftOver{bytes: layers.conn.unread}
+	layers.conn.unread = nil
+	if layers.ownTLS != nil {
+		rest.plain, rest.err = layers.ownTLS.plain, layers.ownTLS.err
 	}
 	return rest
 }
 
-// useBuffersOf makes crypto/tls stage its output in l.
+// useBuffersOf makes crypto/tls write to l.encrypted.
 func (t *tlsSide) useBuffersOf(l *loop) {
-	if t.under != nil {
-		t.under.staged = &l.staged
+	if t.transport != nil {
+		t.transport.loopOutput = &l.encrypted
 	}
 }
 
-// open decrypts b, which was read from src, and forwards the payload in as few writes as possible. i is the index of src in p.sides, and
-// readErr is the error of that read, if any. open returns the error that ends the TLS stream, or else readErr.
-func (p *loopPair) open(src *side, i int, b []byte, readErr error) error {
-	if src.tls.records == nil {
-		return p.openStd(src, i, b, readErr)
+// decryptAndForward forwards the payload of b in as few writes as possible. b was read from src, which is p.sides[i], and readErr is the
+// error of that read, if any. The result is the error that ends the TLS stream, or else readErr.
+func (p *loopPair) decryptAndForward(src *side, i int, b []byte, readErr error) error {
+	if src.tls.usesStdTLS() {
+		return p.decryptStdAndForward(src, i, b, readErr)
 	}
 	l := p.owner()
 	plain, err := l.decrypt(src.tls, b)
-	if len(l.work.Reply) > 0 { // the reply to a KeyUpdate, or an alert
-		p.write(src, l.work.Reply, 0)
-		l.work.Reply = l.work.Reply[:0]
+	if len(l.tlsBuffers.Reply) > 0 { // the reply to a KeyUpdate, or an alert
+		p.write(src, l.tlsBuffers.Reply, noPayload)
+		l.tlsBuffers.Reply = l.tlsBuffers.Reply[:0]
 	}
 	if len(plain) > 0 {
 		p.forward(i, plain)
@@ -77,24 +81,23 @@ func (p *loopPair) open(src *side, i int, b []byte, readErr error) error {
 	return readErr
 }
 
-// openStd is open for crypto/tls.
-func (p *loopPair) openStd(src *side, i int, b []byte, readErr error) error {
+func (p *loopPair) decryptStdAndForward(src *side, i int, b []byte, readErr error) error {
 	t, plain, n := src.tls, p.owner().plain.take(len(b)+record.MaxRecord), 0
-	t.under.unread, t.under.readErr = b, readErr
+	t.transport.unread, t.transport.readErr = b, readErr
 	for {
-		m, err := t.std.Read(plain[n:])
+		m, err := t.stdTLS.Read(plain[n:])
 		n += m
-		if len(p.owner().staged) > 0 { // a reply, for example to a KeyUpdate
-			p.sendStaged(src, 0)
+		if len(p.owner().encrypted) > 0 { // a reply, for example to a KeyUpdate
+			p.sendEncrypted(src, noPayload)
 		}
-		if n > 0 && (err != nil || len(plain)-n < 16<<10) {
+		if n > 0 && (err != nil || len(plain)-n < record.MaxPayload) {
 			p.forward(i, plain[:n])
 			n = 0
 		}
 		switch {
 		case err == errNoData:
-			t.under.unread = nil // it is a slice of the loop's buffer
-			t.switchRecords()
+			t.transport.unread = nil // it is a slice of the loop's buffer
+			t.tryReplaceStdTLS()
 			return nil
 		case err != nil:
 			return truncationAsEOF(err)
@@ -102,29 +105,29 @@ func (p *loopPair) openStd(src *side, i int, b []byte, readErr error) error {
 	}
 }
 
-// switchRecords replaces crypto/tls with package record if that is possible now; see [deferredSwitch].
-func (t *tlsSide) switchRecords() {
-	if rec := t.under.switchRecords(); rec != nil {
+// tryReplaceStdTLS replaces crypto/tls with package record if that is possible now; see [deferredSwitch].
+func (t *tlsSide) tryReplaceStdTLS() {
+	if rec := t.transport.tryDeferredSwitch(); rec != nil {
 		*t = tlsSide{records: rec}
 	}
 }
 
-// seal stages payload as records.
+// seal appends payload to l.encrypted as records.
 func (t *tlsSide) seal(l *loop, payload []byte) (err error) {
 	if t.records != nil {
-		l.staged = t.records.Seal(l.staged, payload)
+		l.encrypted = t.records.Seal(l.encrypted, payload)
 		return nil
 	}
-	_, err = t.std.Write(payload)
+	_, err = t.stdTLS.Write(payload)
 	return err
 }
 
-// closeNotify stages a close_notify alert.
+// closeNotify appends that alert to l.encrypted.
 func (t *tlsSide) closeNotify(l *loop) {
 	if t.records != nil {
-		l.staged = t.records.CloseNotify(l.staged)
+		l.encrypted = t.records.CloseNotify(l.encrypted)
 		return
 	}
-	t.under.handshake = nil // Prevent switchRecords, because package record would not know that the stream has ended.
-	t.std.CloseWrite()
+	t.transport.tlsObserver = nil // This disables tryReplaceStdTLS, because package record would not know that the stream has ended.
+	t.stdTLS.CloseWrite()
 }

@@ -11,21 +11,21 @@ type Waits struct {
 // Waited returns how long the function given to [Relay.Go] for c has waited so far. Only that function may call it.
 func (c *Conn) Waited() Waits {
 	switch {
-	case c.tcp == nil:
-		return c.socket.waits()
-	case c.waits == nil:
+	case c.inLoop():
+		return c.socket.waitTimes()
+	case c.waitTimes == nil: // There is no setup.
 		return Waits{}
 	}
-	return *c.waits
+	return *c.waitTimes
 }
 
-// waitedSince adds the time since began to c.waits. Event loops use [coroutine.waitedFor] instead.
-func (c *Conn) waitedSince(began time.Time) {
+// addWaitSince adds the time since began to c.waitTimes. Event loops use [coroutine.addWaitSince] instead.
+func (c *Conn) addWaitSince(began time.Time) {
 	switch {
-	case c.waits == nil:
-	case c.dialled:
-		c.waits.Dialled += time.Since(began)
+	case c.waitTimes == nil:
+	case c.outgoing:
+		c.waitTimes.Dialled += time.Since(began)
 	default:
-		c.waits.Peer += time.Since(began)
+		c.waitTimes.Peer += time.Since(began)
 	}
 }

@@ -22,7 +22,8 @@ func (w *watchdog) check() (nextCheck time.Duration) {
 	if w.reported == nil {
 		w.reported = make([]int64, len(w.relay.loops))
 	}
-	if nextCheck = beat.Until(stallAfter); w.relay.totalLoad() == 0 {
+	nextCheck = beat.Until(stallAfter) // the next multiple on the clock
+	if w.relay.totalLoad() == 0 {
 		nextCheck = beat.Until(beat.IdleInterval)
 	}
 	for i, l := range w.relay.loops {

@@ -117,7 +117,7 @@ func (w *wheel[P]) advanceSome(now int64, n int) (more bool) {
 	defer w.mu.Unlock()
 	var none P
 	w.now = now
-	// After a pause longer than the wheel's range, go around only once. Skip the slot of the next tick, which takes rescheduled elements.
+	// After a pause longer than the wheel's range, go around only once. The +1 skips the next tick's slot, which takes rescheduled elements.
 	for w.checkedUntil = max(w.checkedUntil, now-wheelSlots+1); w.checkedUntil < now; w.checkedUntil++ {
 		for head := &w.slot[(w.checkedUntil+1)%wheelSlots]; *head != none; n-- {
 			if n == 0 {

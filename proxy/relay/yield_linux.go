@@ -27,7 +27,7 @@ func yieldToNetpoller() {
 			return true
 		}
 		signalled = true
-		rawSignal(fd)
+		rawWriteEventfd(fd)
 		return false
 	})
 }
