@@ -20,11 +20,11 @@ const (
 
 // suite is a supported cipher suite.
 type suite struct {
-	tls12  bool
-	cipher uint8
+	tls12     bool
+	algorithm uint8
 }
 
-// The values of suite.cipher. [Saved] passes them to other versions, so they must not change.
+// The values of suite.algorithm. [Saved] passes them to other versions, so they must not change.
 const (
 	aes128   = iota // AES-128-GCM with SHA-256
 	aes256          // AES-256-GCM with SHA-384
@@ -35,31 +35,31 @@ const (
 func suite13(id uint16) (s suite, ok bool) {
 	switch id {
 	case tls.TLS_AES_128_GCM_SHA256:
-		return suite{}, true
+		return suite{algorithm: aes128}, true
 	case tls.TLS_AES_256_GCM_SHA384:
-		return suite{cipher: aes256}, true
+		return suite{algorithm: aes256}, true
 	case tls.TLS_CHACHA20_POLY1305_SHA256:
-		return suite{cipher: chacha20}, true
+		return suite{algorithm: chacha20}, true
 	}
 	return suite{}, false
 }
 
 func (s suite) hash() func() hash.Hash {
-	if s.cipher == aes256 {
+	if s.algorithm == aes256 {
 		return sha512.New384
 	}
 	return sha256.New
 }
 
 func (s suite) secretLen() int {
-	if s.cipher == aes256 {
+	if s.algorithm == aes256 {
 		return sha512.Size384
 	}
 	return sha256.Size
 }
 
 func (s suite) keyLen() int {
-	if s.cipher != aes128 {
+	if s.algorithm != aes128 {
 		return 32
 	}
 	return 16
@@ -78,8 +78,8 @@ func (s suite) expand(secret *[maxSecretLen]byte, label string, n int) []byte {
 // half has the secret and the sequence number of one direction.
 type half struct {
 	secret [maxSecretLen]byte // the traffic secret; in TLS 1.2 the key
-	iv     [nonceLen]byte     // in TLS 1.2 the salt; DropKeys keeps it, which halves the cost of the next record
-	limit  uint16             // the maximum payload of a sent record; it is here because it fits into padding
+	iv     [nonceLen]byte     // in TLS 1.2 the salt; DropKeys keeps it, which halves the cost of deriving the cipher again
+	limit  uint16             // the maximum payload of a sent record; here it fills an alignment gap
 	seq    uint64             // the sequence number of the next record
 }
 
@@ -94,13 +94,13 @@ func (h *half) update(s suite) {
 	h.setSecret(s, s.expand(&h.secret, "traffic upd", s.secretLen()))
 }
 
-// keys are the ciphers of both directions. They are derived on demand, and freed by [State.DropKeys].
-type keys struct {
-	read, write protection
+// ciphers are derived from the secrets on demand, and freed by [State.DropKeys].
+type ciphers struct {
+	read, write halfCipher
 }
 
-// protection is the AEAD of one direction.
-type protection struct {
+// halfCipher is the AEAD of one direction.
+type halfCipher struct {
 	aead cipher.AEAD // nil until needed
 	// Scratch buffers. As local variables they would escape through aead, and be allocated for each record.
 	nonce          [nonceLen]byte
@@ -108,26 +108,26 @@ type protection struct {
 	suite          suite
 }
 
-func (p *protection) open(dst []byte, h *half, record []byte) ([]byte, error) {
+func (p *halfCipher) open(dst []byte, h *half, record []byte) ([]byte, error) {
 	if p.suite.tls12 {
 		return p.open12(dst, h, record)
 	}
 	return p.aead.Open(dst, p.nonceOf(h), record[HeaderLen:], record[:HeaderLen])
 }
 
-func (p *protection) nonceOf(h *half) []byte {
+func (p *halfCipher) nonceOf(h *half) []byte {
 	p.nonce = h.iv
 	low := p.nonce[nonceLen-8:]
 	binary.BigEndian.PutUint64(low, binary.BigEndian.Uint64(low)^h.seq)
 	return p.nonce[:]
 }
 
-func (p *protection) derive(s suite, h *half) {
+func (p *halfCipher) derive(s suite, h *half) {
 	key := h.secret[:s.keyLen()]
 	if p.suite = s; !s.tls12 {
 		key = s.expand(&h.secret, "key", s.keyLen())
 	}
-	if s.cipher == chacha20 {
+	if s.algorithm == chacha20 {
 		var err error
 		if p.aead, err = chacha20poly1305.New(key); err != nil {
 			panic("record: " + err.Error()) // only for other key lengths
@@ -144,35 +144,35 @@ func (p *protection) derive(s suite, h *half) {
 	}
 }
 
-func (s *State) readCipher() *protection {
-	p := &s.ensureKeys().read
+func (s *State) readCipher() *halfCipher {
+	p := &s.ensureCiphers().read
 	if p.aead == nil {
 		p.derive(s.suite, &s.read)
 	}
 	return p
 }
 
-func (s *State) writeCipher() *protection {
-	p := &s.ensureKeys().write
+func (s *State) writeCipher() *halfCipher {
+	p := &s.ensureCiphers().write
 	if p.aead == nil {
 		p.derive(s.suite, &s.write)
 	}
 	return p
 }
 
-func (s *State) ensureKeys() *keys {
-	if s.keys == nil {
-		s.keys = new(keys)
+func (s *State) ensureCiphers() *ciphers {
+	if s.ciphers == nil {
+		s.ciphers = new(ciphers)
 	}
-	return s.keys
+	return s.ciphers
 }
 
 func (s *State) updateRead() {
 	s.read.update(s.suite)
-	s.ensureKeys().read.aead = nil
+	s.ensureCiphers().read.aead = nil
 }
 
 func (s *State) updateWrite() {
 	s.write.update(s.suite)
-	s.ensureKeys().write.aead = nil
+	s.ensureCiphers().write.aead = nil
 }

@@ -254,7 +254,7 @@ func TestAnAlertOfThePeerEndsBothDirections(t *testing.T) {
 	server, client := newPeers(t, tls.TLS_AES_128_GCM_SHA256)
 	for _, level := range []byte{levelWarning, levelFatal} {
 		s := *server
-		s.keys = nil
+		s.ciphers = nil
 		work := new(Work)
 		_, err := s.Open(nil, forge(client, level, 42, typeAlert), work)
 		if alert := alertOf(t, err); alert.Code != 42 || alert.Sent || len(work.Reply) > 0 {

@@ -32,7 +32,7 @@ type Secrets struct {
 // It may be copied by assignment, if only the copy is used afterwards.
 type State struct {
 	read, write half
-	keys        *keys    // nil after DropKeys
+	ciphers     *ciphers // nil after DropKeys
 	partial     *partial // nil unless a record is incomplete
 
 	suite          suite
@@ -76,7 +76,7 @@ func New(secrets Secrets) (*State, error) {
 	return s, nil
 }
 
-// LimitPayload makes [State.Seal] put at most n bytes of payload into a record, which is between 1 and [MaxPayload].
+// LimitPayload makes [State.Seal] put at most n bytes of payload into a record. n must be between 1 and [MaxPayload].
 func (s *State) LimitPayload(n int) {
 	s.write.limit = uint16(n)
 }
@@ -140,5 +140,5 @@ func (s *State) Partial() bool {
 
 // DropKeys frees the ciphers, which are most of a State's memory. They are derived again for the next record.
 func (s *State) DropKeys() {
-	s.keys = nil
+	s.ciphers = nil
 }

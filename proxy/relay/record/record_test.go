@@ -62,7 +62,7 @@ func TestWritingContinuesAfterWhatWasWritten(t *testing.T) {
 					t.Fatalf("%d records found, want %d", found, n)
 				}
 				next := *client
-				next.keys = nil
+				next.ciphers = nil
 				if plain := mustOpen(t, &next, server.Seal(nil, []byte("next"))); string(plain) != "next" {
 					t.Errorf("received %q after %d records", plain, n)
 				}

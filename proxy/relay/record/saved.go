@@ -7,10 +7,10 @@ import (
 )
 
 // Saved is a copy of a TLS connection's [State], with which the next process continues the connection after an upgrade of mqedge. It
-// contains secrets. Fields are only ever added, because the other process may be another version.
+// contains secrets. Fields are only ever added and never renamed, because the other process may be another version.
 type Saved struct {
-	TLS12       bool // otherwise it is TLS 1.3
-	Cipher      uint8
+	TLS12       bool  // otherwise it is TLS 1.3
+	Cipher      uint8 // aes128, aes256 or chacha20
 	Read, Write SavedKey
 	MaxPayload  uint16 // the limit for sent records
 	Mute        bool   // nothing more may be sent
@@ -30,7 +30,7 @@ type Saved struct {
 // SavedKey is the encryption state of one direction.
 type SavedKey struct {
 	Secret   []byte // the traffic secret; in TLS 1.2 the key
-	IV       []byte // in TLS 1.2 with AES-GCM the salt, followed by zeros
+	IV       []byte // the base of the nonces; TLS 1.2 with AES-GCM uses only the first four bytes
 	Sequence uint64 // the next record's sequence number
 }
 
@@ -38,7 +38,7 @@ type SavedKey struct {
 // nonces would repeat.
 func (s *State) Save() Saved {
 	v := Saved{
-		TLS12: s.suite.tls12, Cipher: s.suite.cipher, Read: s.read.save(s.suite), Write: s.write.save(s.suite),
+		TLS12: s.suite.tls12, Cipher: s.suite.algorithm, Read: s.read.save(s.suite), Write: s.write.save(s.suite),
 		MaxPayload: s.write.limit, Mute: s.writeClosed, Tickets: s.acceptsTickets,
 		Record: slices.Clone(s.header[:s.headerLen]), Useless: s.ignoredRecords, Fault: uint8(s.fault), Alert: s.peerAlert,
 		Message: s.messageHeaderRead, MessageType: s.messageType, MessageMissing: s.messageBodyLeft,
@@ -53,24 +53,26 @@ func (h *half) save(s suite) SavedKey {
 	return SavedKey{Secret: slices.Clone(h.secret[:s.storedLen()]), IV: slices.Clone(h.iv[:]), Sequence: h.seq}
 }
 
-var errSaved = errors.New("record: the saved state is invalid, or of a version that is not supported")
+var errInvalidSaved = errors.New("record: the saved state is invalid, or of a version that is not supported")
 
 // Restore returns the State that was saved. It derives its keys when it first needs them, as after [State.DropKeys].
 func Restore(v Saved) (*State, error) {
 	if fips140.Enforced() {
 		return nil, errFIPS
 	}
-	if v.Cipher > chacha20 || v.MaxPayload == 0 || v.MaxPayload > MaxPayload ||
-		v.Fault > uint8(faultSequence) || v.Useless > maxIgnoredRecords+1 {
-		return nil, errSaved
+	const lastCipher, lastFault = chacha20, faultSequence
+	const maxUseless = maxIgnoredRecords + 1 // The record that exceeds the limit is counted too.
+	if v.Cipher > lastCipher || v.MaxPayload == 0 || v.MaxPayload > MaxPayload ||
+		v.Fault > uint8(lastFault) || v.Useless > maxUseless {
+		return nil, errInvalidSaved
 	}
 	s := &State{
-		suite: suite{tls12: v.TLS12, cipher: v.Cipher}, write: half{limit: v.MaxPayload}, writeClosed: v.Mute, acceptsTickets: v.Tickets,
+		suite: suite{tls12: v.TLS12, algorithm: v.Cipher}, write: half{limit: v.MaxPayload}, writeClosed: v.Mute, acceptsTickets: v.Tickets,
 		ignoredRecords: v.Useless, peerAlert: v.Alert,
 		messageHeaderRead: v.Message, messageType: v.MessageType, messageBodyLeft: v.MessageMissing,
 	}
 	if !s.read.restore(s.suite, v.Read) || !s.write.restore(s.suite, v.Write) || !s.messageValid() || !s.restoreRecord(v.Record) {
-		return nil, errSaved
+		return nil, errInvalidSaved
 	}
 	s.fault = fault(v.Fault)
 	return s, nil

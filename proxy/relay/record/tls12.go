@@ -53,7 +53,7 @@ func New12(secrets Secrets12) (*State, error) {
 		client, server = server, client
 	}
 	n, ivLen := suite.keyLen(), saltLen
-	if suite.cipher == chacha20 {
+	if suite.algorithm == chacha20 {
 		ivLen = nonceLen
 	}
 	block := make([]byte, 2*n+2*ivLen)
@@ -69,16 +69,16 @@ func New12(secrets Secrets12) (*State, error) {
 func suite12(id uint16) (s suite, ok bool) {
 	switch id {
 	case tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_128_GCM_SHA256:
-		return suite{tls12: true}, true
+		return suite{tls12: true, algorithm: aes128}, true
 	case tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_RSA_WITH_AES_256_GCM_SHA384:
-		return suite{tls12: true, cipher: aes256}, true
+		return suite{tls12: true, algorithm: aes256}, true
 	case tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256:
-		return suite{tls12: true, cipher: chacha20}, true
+		return suite{tls12: true, algorithm: chacha20}, true
 	}
 	return suite{}, false
 }
 
-// prf is the pseudorandom function of section 5. It fills out.
+// prf is the pseudorandom function of section 5. It writes the result to out.
 func prf(hash func() hash.Hash, out, secret []byte, label string, seeds ...[]byte) {
 	seed := []byte(label)
 	for _, s := range seeds {
@@ -102,8 +102,8 @@ func (s *State) SkipRead(n int) {
 	s.read.seq = uint64(n)
 }
 
-func (p *protection) open12(dst []byte, h *half, record []byte) ([]byte, error) {
-	if p.suite.cipher == chacha20 {
+func (p *halfCipher) open12(dst []byte, h *half, record []byte) ([]byte, error) {
+	if p.suite.algorithm == chacha20 {
 		sealed := record[HeaderLen:]
 		return p.aead.Open(dst, p.nonceOf(h), sealed, p.additional(h.seq, record, max(len(sealed)-tagLen, 0)))
 	}
@@ -117,7 +117,7 @@ func (p *protection) open12(dst []byte, h *half, record []byte) ([]byte, error) 
 }
 
 // additional returns the AEAD's additional data for a record with n bytes of payload.
-func (p *protection) additional(seq uint64, header []byte, n int) []byte {
+func (p *halfCipher) additional(seq uint64, header []byte, n int) []byte {
 	binary.BigEndian.PutUint64(p.additionalData[:], seq)
 	copy(p.additionalData[8:], header[:3])
 	binary.BigEndian.PutUint16(p.additionalData[11:], uint16(n))
@@ -134,13 +134,14 @@ func (s *State) seal12(dst []byte, typ byte, content []byte) []byte {
 		typ, content = typeAlert, []byte{levelFatal, alertInternalError}
 	}
 	n := len(content) + tagLen
-	if s.suite.cipher != chacha20 {
+	if s.suite.algorithm != chacha20 {
 		n += explicitLen
 	}
 	start := len(dst)
-	dst = append(dst, typ, 3, 3, byte(n>>8), byte(n))
+	const versionMajor, versionMinor = 3, 3
+	dst = append(dst, typ, versionMajor, versionMinor, byte(n>>8), byte(n))
 	p := s.writeCipher()
-	if s.suite.cipher == chacha20 {
+	if s.suite.algorithm == chacha20 {
 		p.nonceOf(&s.write) // sets p.nonce
 	} else {
 		dst = binary.BigEndian.AppendUint64(dst, s.write.seq)
