@@ -24,7 +24,7 @@ func (n *Networks) Grow(ranges int) { n.prefixes.grow(ranges) }
 // Add adds a range. It must not be called while n is in use.
 func (n *Networks) Add(p netip.Prefix) {
 	address, lengths := p.Addr().As16(), &n.lengths[family(p.Addr())]
-	n.prefixes.add(kindOf(p), string(address[:]))
+	n.prefixes.add(lengthAndFamily(p), string(address[:]))
 	*lengths = withLength(*lengths, p.Bits())
 }
 
@@ -39,15 +39,15 @@ func (n *Networks) Covers(p netip.Prefix) bool {
 		wider, err := p.Addr().Prefix(bits)
 		address := wider.Addr().As16()
 		containsP := err == nil && bits <= p.Bits()
-		if containsP && n.prefixes.has(kindOf(wider), string(address[:])) {
+		if containsP && n.prefixes.has(lengthAndFamily(wider), string(address[:])) {
 			return true
 		}
 	}
 	return false
 }
 
-// kindOf encodes the prefix length and the IP version, to distinguish ranges whose addresses have the same 16 bytes.
-func kindOf(p netip.Prefix) uint64 { return uint64(2*p.Bits() + family(p.Addr())) }
+// lengthAndFamily encodes the prefix length and the IP version, to distinguish ranges whose addresses have the same 16 bytes.
+func lengthAndFamily(p netip.Prefix) uint64 { return uint64(2*p.Bits() + family(p.Addr())) }
 
 func family(a netip.Addr) int {
 	if a.Is4() {

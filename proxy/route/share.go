@@ -48,8 +48,10 @@ func (s Share) Percent() float64 {
 // span is the range [from, to) of [position] values that a rule's share covers. The zero span covers all clients.
 type span struct{ from, to Share }
 
+func (s span) isSet() bool { return s.to != 0 }
+
 func (s span) has(c *Client) bool {
-	if s.to == 0 {
+	if !s.isSet() {
 		return true
 	}
 	at := position(c)

@@ -33,7 +33,7 @@ type Rule struct {
 	Username   Condition[string]
 	Host       Condition[string] // normalised by HostName
 	Path       Condition[string]
-	Share      Share  // the percentage of the matching clients that the rule applies to; 0 = not set, so all; None = nobody
+	Share      Share  // the percentage of the matching clients that the rule applies to; 0 means not set
 	Group      string // rules with the same Group get consecutive, disjoint shares; see NewTable
 }
 
@@ -55,11 +55,11 @@ func NewTable(rules []Rule) *Table {
 	for i, r := range rules {
 		t.hosts, t.paths = t.hosts || r.Host != nil, t.paths || r.Path != nil
 		switch r.Share {
-		case 0:
+		case 0: // Without a share, the rule applies to all matching clients.
 		case All:
 			t.shares[i], t.hasShares = span{0, All}, true
 		case None:
-			t.shares[i], t.hasShares = span{All, All}, true
+			t.shares[i], t.hasShares = span{All, All}, true // An empty range that differs from the zero span.
 		default:
 			end := ends[r.Group]
 			t.shares[i], t.hasShares = span{end, end + r.Share}, true
@@ -78,7 +78,8 @@ func (t *Table) WithShares(shares []Share) *Table {
 	return NewTable(rules)
 }
 
-// Splits reports whether a share decides where the client goes: the first rule whose conditions it meets has a Share other than 0.
+// Splits reports whether the first rule whose conditions the client meets has a Share, even one of 0 % or 100 %. Changing that share could
+// then reroute the client.
 func (t *Table) Splits(c *Client) bool {
 	if !t.hasShares {
 		return false
@@ -86,7 +87,7 @@ func (t *Table) Splits(c *Client) bool {
 	client := c.normalised()
 	for i := range t.rules {
 		if t.rules[i].meets(&client) {
-			return t.shares[i].to != 0
+			return t.shares[i].isSet()
 		}
 	}
 	return false
@@ -107,7 +108,7 @@ func (t *Table) Candidates(c *Client, anySource bool) []int {
 	var found []int
 	client := c.normalised()
 	for i, r := range t.rules {
-		dependsOnSource := r.Source != nil || t.shares[i].to != 0 // Without a client id, a share depends on the address.
+		dependsOnSource := r.Source != nil || t.shares[i].isSet() // Without a client id, a share depends on the address.
 		matchesEveryRequest := r.Host == nil && r.Path == nil && (!anySource || !dependsOnSource)
 		r.Host, r.Path = nil, nil
 		if anySource {
@@ -123,7 +124,7 @@ func (t *Table) Candidates(c *Client, anySource bool) []int {
 	return append(found, -1)
 }
 
-// Find returns the index of the first rule that the client meets, or -1.
+// Find returns the index of the first rule whose conditions the client meets and whose share includes it, or -1.
 func (t *Table) Find(c *Client) int {
 	client := c.normalised()
 	for i := range t.rules {
@@ -134,22 +135,23 @@ func (t *Table) Find(c *Client) int {
 	return -1
 }
 
-// FindAnyName is Find for a client whose id and user name are not known yet. If a rule depends on them, by a condition or by its share,
-// assumeMatch decides whether the client counts as meeting that part of the rule.
+// FindAnyName is Find for a client whose ClientID and Username are not known yet. If a rule depends on them, by a condition or by its
+// share, assumeMatch decides whether the client counts as meeting that part of the rule.
 func (t *Table) FindAnyName(c *Client, assumeMatch func(rule int) bool) int {
 	client := c.normalised()
 	for i, r := range t.rules {
 		share := t.shares[i]
-		independentOfNames := r.ClientID == nil && r.Username == nil && (share.to == 0 || share == span{0, All})
+		independentOfLogin := r.ClientID == nil && r.Username == nil && (!share.isSet() || share == span{0, All})
 		r.ClientID, r.Username = nil, nil
-		if r.meets(&client) && (independentOfNames || r.Share != None && assumeMatch(i)) {
+		if r.meets(&client) && (independentOfLogin || r.Share != None && assumeMatch(i)) {
 			return i
 		}
 	}
 	return -1
 }
 
-// MeetsByPath reports whether a rule has a condition on the path, and the client meets all its conditions. It ignores the share.
+// MeetsByPath reports whether a rule selects the client by its path: it has a path condition, and all its conditions match. It ignores
+// the share.
 func (t *Table) MeetsByPath(rule int, c *Client) bool {
 	r := &t.rules[rule]
 	return r.Path != nil && r.meets(new(c.normalised()))
