@@ -30,7 +30,7 @@ const (
 	OldNodeSilent  = "old_node_silent" // The old endpoint has not responded.
 )
 
-// Prospect says whether a live move would put a client's session at risk, and which change of the configuration would help it to move.
+// Prospect is an assessment of a client's live move: whether it would put the session at risk, and which setting would help.
 type Prospect struct {
 	// Transient is set if the client could move, but its session has expiry 0 at the endpoint, so a move may end it. See [SessionEnded].
 	Transient bool
@@ -40,22 +40,21 @@ type Prospect struct {
 	Termination Termination
 }
 
-// Termination says whether a WebSocket client that cannot move live could do so if its listener had websocket.terminate.
+// Termination says whether the listener setting websocket.terminate would let a WebSocket client move live. With that setting, mqedge
+// removes the WebSocket framing, and sends plain MQTT to the endpoint.
 type Termination uint8
 
-// The effects of websocket.terminate.
 const (
 	TerminationUseless        Termination = iota // It would not help.
 	TerminationSuffices                          // The client could move, with the upstream's current live_move settings.
 	TerminationMakesTransient                    // The client could move, but its session would be transient; see [Prospect].
-	TerminationNeedsKeys                         // The upstream would also need another live_move setting; see [Remedy].
+	TerminationNeedsKeys                         // The upstream would also need more configuration keys under live_move.
 )
 
-// Remedy is what a client needs to move live, usually a setting under the upstream's live_move. Each of these settings needs or implies
-// the ones listed before it.
+// Remedy is what a client needs to move live, usually a setting under the upstream's live_move. Translate and SessionExpiry assume that
+// the settings listed before them are on too.
 type Remedy uint8
 
-// The remedies.
 const (
 	NoRemedy      Remedy = iota
 	Grace                // live_move.grace, a minimum for the session expiry and the will delay
@@ -67,7 +66,6 @@ const (
 // MoveOutcome is what became of a client in [Conn].Move.
 type MoveOutcome uint8
 
-// The outcomes of a live move.
 const (
 	Stayed MoveOutcome = iota // The old endpoint still serves the client.
 	Moved                     // Another endpoint serves it.
@@ -80,7 +78,7 @@ type MoveResult struct {
 	Outcome  MoveOutcome
 	Reason   string // Why the client did not move; empty if it did.
 	Endpoint string // The address of the new endpoint, if the client moved or the reason is [SessionMissing].
-	// LeftEmpty is set if the attempt has left an empty session on Endpoint. mqedge can discard such a session only with MQTT 5.
+	// LeftEmpty is set if the attempt has created an empty session on Endpoint, and mqedge could not discard it.
 	LeftEmpty bool
 	Pause     time.Duration // How long the client's packets were held.
 }
@@ -95,4 +93,4 @@ func (Immovable) Obstacle() string { return NotMQTT }
 func (Immovable) Prospect() Prospect { return Prospect{} }
 
 // Move reports that the connection stays.
-func (Immovable) Move(_ string, done func(MoveResult)) { done(MoveResult{Reason: NotMQTT}) }
+func (Immovable) Move(reason string, done func(MoveResult)) { done(MoveResult{Reason: NotMQTT}) }

@@ -16,30 +16,32 @@ import (
 type Conn interface {
 	// Info describes the connection as it is now. It does not allocate, because it is called for a million connections at a time.
 	Info() Info
-	// Traits returns the values by which an operator can select or block the client. The address is missing if a load balancer uses the
-	// connection for many clients. For a single response or call, only the address is set, and only if a load balancer has named it.
-	// The other values belong to its connection.
+	// Traits returns the values by which an operator can select or block the client. A load balancer in front of mqedge may send many
+	// clients' requests over one connection, which then has no address. A single response or call has only an address, taken from such a
+	// load balancer's forwarding header, if there is one.
 	Traits() group.Client
 	// Destination returns the upstream that the client would reach if it reconnected now. That is empty if the client would be refused, if
-	// its listener has been removed, or if Info has no upstream. routedByShare says whether a route for a percentage of the clients
-	// matches this client, or has matched it when it connected or at an earlier call of Destination.
+	// its listener has been removed, or if Info has no upstream.
+	//
+	// routedByShare says whether a route for a percentage of the clients matches this client. It stays set after that route is
+	// removed, so that the client can be rerouted.
 	Destination() (upstream string, routedByShare bool)
-	// Misplaced reports whether the client might reach another endpoint of its upstream if it reconnected now. It is false if the client's
-	// hash key maps to its current endpoint.
+	// Misplaced reports whether a rebalance may move the client. If the balancing policy prefers an endpoint for it, as hashing does, that
+	// must be another endpoint with capacity. With other policies, any connection with an endpoint may move.
 	Misplaced() bool
 	// Revoked reports whether the listener's CRLs name the client's certificate or a CA above it. It is false if the certificate is not known.
 	Revoked() bool
-	// Close ends the connection at the next packet boundary, with one of the reasons of package reason. An unfinished QoS 2 exchange or
-	// request may take the given time. If Close is called several times, the earliest deadline applies. A client whose certificate is
+	// Close ends the connection at the next packet boundary, with one of the reasons of package reason. within is the time allowed for an
+	// unfinished QoS 2 exchange or request. If Close is called several times, the earliest deadline applies. A client whose certificate is
 	// revoked is closed at once. Close does not wait.
 	//
-	// A Move in progress gets the same time, but at least half a second, and tries no further endpoint. After that, its pending login
-	// is reset, and then the client is disconnected.
+	// A Move in progress gets the same time, but at least half a second, and tries no further endpoint. After that, its connection to
+	// the new endpoint is aborted, and the client is disconnected.
 	Close(reason string, within time.Duration)
 	// Obstacle returns why the client cannot move live, that is, to another endpoint without reconnecting. It returns "" if the client can.
 	// If live moves are off for the upstream, it returns the obstacle that would remain if they were on, as far as that is known.
 	Obstacle() string
-	// Prospect says whether a live move would put the session at risk, and which setting would help.
+	// Prospect assesses whether a live move would put the session at risk, and which setting would remove that risk or the obstacle.
 	Prospect() Prospect
 	// Move tries to give the client another endpoint of its upstream while it stays connected. It does not wait, and calls done once, possibly
 	// before it returns. done must not block. If the attempt costs the client its connection, the access log has the given reason.
@@ -78,8 +80,8 @@ type Info struct {
 	Persistent bool
 	// Expiry is how long that session outlives the connection. It is zero if no end is known.
 	Expiry time.Duration
-	// Key recognises the client when it connects again. It is a hash of the client id that it chose, or else of its IP address. All edges
-	// compute the same key.
+	// Key recognises the client when it connects again. It is a hash of the client id that it chose, or else of its IP address. All mqedge
+	// instances compute the same key.
 	Key uint64
 }
 
@@ -91,17 +93,16 @@ type Arrival struct {
 	At         time.Time
 	Upstream   string
 	Endpoint   string // The address of the endpoint that accepted the client. It is empty if the client was refused.
-	Name       string // The node or else the name of that endpoint, if it has one.
+	Name       string // The name of the endpoint's node, or else the endpoint's own name, if any.
 	Session    Session
 }
 
 // Session says whether an endpoint has resumed a client's persistent session, according to Session Present in its CONNACK. The numeric
-// values are sent to other processes and edges, so they must not change.
+// values are sent to other mqedge processes, so they must not change.
 type Session uint8
 
-// The values of Session.
 const (
-	Untold Session = iota // Unknown: the client asked for no session, speaks MQTT 3.1, was refused, or was adopted in an upgrade.
+	Untold Session = iota // Unknown: the client asked for no session, speaks MQTT 3.1, was refused, or was handed over in an upgrade.
 	Resumed
 	Missing
 )
