@@ -44,8 +44,8 @@ const (
 	refusalTimeout = time.Second
 )
 
-// takeOrWait charges cost, and reports whether it fits. It waits for capacity, unless the connection has many requests or its previous
-// request was refused. Waiting would stall such a connection, because [streamGate] pauses its reads while requests are not charged yet.
+// takeOrWait charges cost, waiting for capacity if necessary, and reports whether it succeeded. Waiting requests stall an HTTP/2 connection
+// (see [streamGate]). So there is no wait if the connection has many requests, or if the budget has refused its previous request.
 func (x *exchange) takeOrWait(cost budget.Amount) bool {
 	c := x.conn
 	b := c.server.budget
@@ -66,15 +66,15 @@ func (x *exchange) takeOrWait(cost budget.Amount) bool {
 	return fits
 }
 
-// charge charges the request's estimated memory, and reports whether it fits. [exchange.release] must follow in any case. Memory for
-// buffers is also set aside (reserved), because the budget's measurements miss a buffer until data has filled it.
+// charge charges the request's estimated memory, and reports whether it fits. [exchange.release] must follow in any case. The buffers also
+// get a [reservation], because they would count as free memory while they are empty.
 func (x *exchange) charge() bool {
 	c, b := x.conn, x.conn.server.budget
-	x.manyParallel = c.refs.Load()-1 > fewRequests // One reference is the connection's own.
+	x.manyParallel = c.requestsInProgress() > fewRequests
 	buffers := x.bufferSizes()
 	cost := requestMemory + headCopies*int64(headSize(x.request)) + buffers.read + buffers.body + buffers.response
-	if c.client.HTTP2 { // The connection is still read after a refusal, so its read buffers may fill in any case.
-		c.uploads.setAside(buffers.read)
+	if c.client.HTTP2 { // net/http may fill the read buffers even if the request is refused below.
+		c.uploads.reserveReadBuffers(buffers.read)
 	} else {
 		buffers.body += buffers.read
 	}
@@ -82,23 +82,23 @@ func (x *exchange) charge() bool {
 		return false
 	}
 	x.charged = cost
-	x.bodyAside.set(b, buffers.body)
-	x.responseAside.set(b, buffers.response)
-	c.streams.handlerAccounted()
+	x.bodyReservation.set(b, buffers.body)
+	x.responseReservation.set(b, buffers.response)
+	c.streamGate.handlerChargedOrEnded()
 	return true
 }
 
-// shrinkCharge releases n bytes. Only the handler may call it.
-func (x *exchange) shrinkCharge(n int64) {
+// reduceChargeBy must be called only by the handler.
+func (x *exchange) reduceChargeBy(n int64) {
 	x.charged -= n
 	x.conn.server.budget.Release(budget.Request, budget.Amount{Memory: n})
 }
 
-// bodyRead is called after each read of n bytes of the body. It releases what was set aside for buffers that are now filled or not needed.
+// bodyRead is called after each read of n bytes of the body. It ends the reservations for buffers that are now filled or not needed.
 func (x *exchange) bodyRead(n int, complete bool) {
 	if complete || n >= bulkSize {
-		x.bodyAside.clear(x.conn.server.budget)
-		x.conn.uploads.clearAside()
+		x.bodyReservation.clear(x.conn.server.budget)
+		x.conn.uploads.endReservation()
 	}
 }
 
@@ -107,18 +107,18 @@ func (x *exchange) release() {
 	c := x.conn
 	c.overBudget.Store(errors.Is(x.err, budget.ErrUsedUp))
 	if x.charged == 0 {
-		c.streams.handlerAccounted()
+		c.streamGate.handlerChargedOrEnded()
 		return
 	}
-	x.bodyAside.clear(c.server.budget)
-	x.responseAside.clear(c.server.budget)
-	x.shrinkCharge(x.charged)
+	x.bodyReservation.clear(c.server.budget)
+	x.responseReservation.clear(c.server.budget)
+	x.reduceChargeBy(x.charged)
 }
 
 // flushOwnResponse flushes an HTTP/2 response that mqedge has made itself, while the handler still runs. Otherwise net/http would wait for
 // a slow client afterwards, in a goroutine that neither the budget nor the connection's streamGate counts.
 func (x *exchange) flushOwnResponse() {
-	if x.conn.client.HTTP2 && x.reason != "" {
+	if isOwn := x.reason != ""; x.conn.client.HTTP2 && isOwn {
 		http.NewResponseController(x.ResponseWriter).Flush()
 	}
 }
@@ -141,8 +141,7 @@ func (t *transport) endpointCost() budget.Amount {
 	return budget.Amount{Memory: endpointMemory, Files: 1}
 }
 
-// dialCharged connects to an endpoint, if the budget has capacity for the connection.
-func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, header []byte) (*endpointConn, error) {
+func (t *transport) dialWithinBudget(ctx context.Context, a *attempt, addr string, proxyHeader []byte) (*endpointConn, error) {
 	cost, b := t.endpointCost(), a.exchange.conn.server.budget
 	if !a.exchange.takeOrWait(cost) {
 		return nil, budget.ErrUsedUp
@@ -153,7 +152,7 @@ func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, he
 		b.Release(budget.Request, cost)
 	}
 	dialer := t.Dialer.Watched(&a.watch)
-	conn, err := dialer.Dial(ctx, addr, header)
+	conn, err := dialer.Dial(ctx, addr, proxyHeader)
 	if err != nil {
 		release()
 		return nil, err
@@ -177,7 +176,7 @@ func (x *exchange) refuseForBudget() {
 		x.refuse(Failure{http.StatusServiceUnavailable, reason.LocalLimit, "the proxy is overloaded", budget.ErrUsedUp})
 		return
 	}
-	if onlyRequest := c.refs.Load() == 2; onlyRequest && x.request.ContentLength != 0 {
+	if c.requestsInProgress() == 1 && x.request.ContentLength != 0 {
 		c.closeAfterResponse() // The body would fill buffers that last as long as the connection.
 	}
 	x.reason, x.err = reason.LocalLimit, budget.ErrUsedUp
@@ -185,15 +184,15 @@ func (x *exchange) refuseForBudget() {
 	x.WriteHeader(http.StatusServiceUnavailable) // No body, which would have to wait for flow control.
 }
 
-// chargeHead charges n received bytes if they belong to the head of an HTTP/1 request, and reports whether they fit. That is needed because
+// chargeIfRequestHead charges n received bytes if they belong to the head of an HTTP/1 request, and reports whether they fit.
 // net/http buffers the whole head before it starts the handler.
-func (c *Conn) chargeHead(n int) bool {
+func (c *Conn) chargeIfRequestHead(n int) bool {
 	if c.client.HTTP2 {
 		return true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.handled || c.closed {
+	if c.requestNoticed || c.closed {
 		return true
 	}
 	more := headCost(c.headBytes+n) - headCost(c.headBytes)
@@ -204,8 +203,7 @@ func (c *Conn) chargeHead(n int) bool {
 	return true
 }
 
-// refuseHead answers an HTTP/1 request whose head does not fit. It returns an error that makes net/http close the connection without a
-// response.
+// refuseHead sends 503 for an HTTP/1 request whose head does not fit. The returned error keeps net/http from responding as well.
 func (c *Conn) refuseHead() error {
 	c.server.budget.CountRefusal(budget.Request)
 	c.rejected(http.StatusServiceUnavailable, reason.LocalLimit, budget.ErrUsedUp)
@@ -216,8 +214,8 @@ func (c *Conn) refuseHead() error {
 	return &net.OpError{Op: "read", Err: budget.ErrUsedUp}
 }
 
-// releaseHead undoes chargeHead when a request reaches its handler, or the connection is closed. The caller holds c.mu.
-func (c *Conn) releaseHead() {
+// releaseHeadCharge is called when a request reaches its handler, or the connection is closed. The caller holds c.mu.
+func (c *Conn) releaseHeadCharge() {
 	if cost := headCost(c.headBytes); cost > 0 {
 		c.server.budget.Release(budget.Request, budget.Amount{Memory: cost})
 	}

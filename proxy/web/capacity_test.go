@@ -122,7 +122,7 @@ func TestAnUploadThatDoesNotFitIsReadAtThePaceOfItsEndpoint(t *testing.T) {
 		b := budget.New()
 		b.Update(func() budget.Measurement { return budget.Measurement{Free: budget.Amount{Memory: 1 << 20}} })
 		u, read := newUploads(b), make(chan struct{}, 64)
-		u.granted(receiveWindow)
+		u.releaseConsumed(receiveWindow)
 		go func() {
 			for range cap(read) {
 				u.await(maxFrameSize)
@@ -131,10 +131,10 @@ func TestAnUploadThatDoesNotFitIsReadAtThePaceOfItsEndpoint(t *testing.T) {
 		}()
 		synctest.Wait()
 		frames := len(read)
-		if held := b.Stats()[budget.Backlog].Held.Memory; frames > 16 || held != int64(frames*maxFrameSize-freeUpload) {
+		if held := b.Stats()[budget.Backlog].Held.Memory; frames > 16 || held != int64(frames*maxFrameSize-prepaidUpload) {
 			t.Errorf("%d frames were read, and %d bytes charged", frames, held)
 		}
-		u.granted(maxFrameSize)
+		u.releaseConsumed(maxFrameSize)
 		if synctest.Wait(); len(read) != frames+1 {
 			t.Errorf("%d more frames were read after the endpoint took one", len(read)-frames)
 		}

@@ -41,22 +41,23 @@ type Owner interface {
 // Action says what happens to a request. One of Upstream, Redirect, Refusal and Take is set.
 type Action struct {
 	Client   access.Client
-	Outgoing access.Outgoing
+	Outgoing access.Outgoing // changes to the forwarded request
 	Upstream *Upstream
 	Redirect Redirect
 	Refusal  *Failure
-	Take     Take   // takes the connection away from the HTTP server, starting with this request
+	Take     Take   // passes the connection to another protocol, such as MQTT over WebSocket
 	Release  func() // called at the end of the request; may be nil
 
 	RedirectPort int // for ToTLSPort; 0 means the default port of https
 }
 
-// Redirect says to which port a request is redirected with https. Zero means no redirect.
+// Redirect is a kind of redirect to https. Zero means none.
 type Redirect int
 
-// Kinds of redirects.
 const (
+	// ToTLSPort redirects to Action.RedirectPort.
 	ToTLSPort Redirect = iota + 1
+	// ToSamePort is for plain HTTP on a port that requires TLS.
 	ToSamePort
 )
 
@@ -73,16 +74,16 @@ type Conn struct {
 	refs                 atomic.Int32               // one for the open connection, and one for each request in progress
 	begun                atomic.Bool                // Owner.Begun was called
 	firstRequestTimer    atomic.Pointer[time.Timer] // HTTP/2: calls noFirstRequest
-	frames               *frameWatcher              // nil for HTTP/1
-	streams              *streamGate                // nil for HTTP/1
-	uploads              *uploads                   // nil for HTTP/1
+	frameWatcher         *frameWatcher              // HTTP/2: logs the requests that net/http rejects
+	streamGate           *streamGate                // HTTP/2: slows down a flood of requests
+	uploads              *uploads                   // HTTP/2: charges buffered bodies to the memory budget
 	mustLinger           atomic.Bool                // HTTP/1: the last response came before the end of its request; see wire.Close
 	overBudget           atomic.Bool                // the previous request was refused for lack of memory or files
 
 	mu             sync.Mutex
 	state          http.ConnState
 	idle           bool          // no request is in progress or arriving
-	handled        bool          // HTTP/1: the current request has reached the handler, or was logged as rejected
+	requestNoticed bool          // HTTP/1: the current request has reached the handler, or was logged as rejected
 	closing        bool          // the connection ends after the current request
 	closeAnnounced bool          // a response had "Connection: close"
 	idleWait       time.Duration // how long a closing connection stays open while idle, unless closeAnnounced
@@ -94,7 +95,7 @@ type Conn struct {
 	endless        map[*Endless]struct{} // responses in progress without a length
 	successor      Successor             // serves the connection after an Action.Take; otherwise nil
 	closeTimer     *time.Timer           // set by closeAfter
-	headBytes      int                   // HTTP/1: received bytes of the next request's head
+	headBytes      int                   // HTTP/1: received bytes of the next request's head, which are charged to the budget
 }
 
 // Bytes implements [relay.Pair].
@@ -149,9 +150,9 @@ func (c *Conn) closeIdle() {
 // CloseWhenIdle closes the connection gracefully, unless it was upgraded or has left the HTTP server.
 func (c *Conn) CloseWhenIdle(why relay.Reason) {
 	c.mu.Lock()
-	upgraded := c.upgraded || c.successor != nil
+	speaksHTTP := !c.upgraded && c.successor == nil
 	c.mu.Unlock()
-	if !upgraded {
+	if speaksHTTP {
 		c.CloseGracefully(why, nil, 0)
 	}
 }
@@ -180,7 +181,7 @@ func (c *Conn) setLease(l balancer.Lease) {
 func (c *Conn) stateChanged(state http.ConnState) {
 	c.mu.Lock()
 	c.state, c.idle = state, state == http.StateIdle
-	c.handled = c.handled && !c.idle
+	c.requestNoticed = c.requestNoticed && !c.idle
 	if c.idle { // net/http has read the rest of a short body.
 		c.mustLinger.Store(false)
 	}
@@ -243,7 +244,7 @@ func (c *Conn) closeNow() error {
 	c.mu.Lock()
 	closed, successor, why := c.closed, c.successor, c.reason
 	c.closed = true
-	c.releaseHead()
+	c.releaseHeadCharge()
 	if c.closeTimer != nil {
 		c.closeTimer.Stop()
 	}
@@ -256,14 +257,14 @@ func (c *Conn) closeNow() error {
 	case closed:
 		return net.ErrClosed
 	}
-	err := panics.ErrRecovered
+	err := panics.ErrRecovered // Remains only if Close panics.
 	c.server.guard.Run(inConnection, func() { err = c.client.Conn.Close() })
 	c.unref()
 	return err
 }
 
-// markBegun ends the wait for the first request, and calls Owner.Begun. It returns false if that has happened before.
-func (c *Conn) markBegun() bool {
+// endWaitForFirstRequest stops firstRequestTimer, and calls Owner.Begun. It returns false if that has happened before.
+func (c *Conn) endWaitForFirstRequest() bool {
 	if c.begun.Load() || c.begun.Swap(true) {
 		return false
 	}
@@ -276,7 +277,7 @@ func (c *Conn) markBegun() bool {
 
 // noFirstRequest closes an HTTP/2 connection whose first request has not come in time. net/http would wait for the idle timeout.
 func (c *Conn) noFirstRequest() {
-	if c.markBegun() {
+	if c.endWaitForFirstRequest() {
 		c.rejected(http.StatusRequestTimeout, reason.ClientTimeout, nil)
 		c.Close(relay.IdleTimeout)
 	}
@@ -288,19 +289,22 @@ func (c *Conn) beginRequest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
-		c.handled = true
-		c.releaseHead()
+		c.requestNoticed = true
+		c.releaseHeadCharge()
 		c.refs.Add(1)
 	}
 	return !c.closed
 }
+
+// requestsInProgress assumes that the connection is open.
+func (c *Conn) requestsInProgress() int32 { return c.refs.Load() - 1 }
 
 // unref drops the reference of a request that has ended, or of the closed connection. The last call reports Owner.Done.
 func (c *Conn) unref() {
 	if c.refs.Add(-1) > 0 {
 		return
 	}
-	c.markBegun()
+	c.endWaitForFirstRequest()
 	why := c.setReason(relay.ClientClosed)
 	from, to := c.Bytes()
 	c.client.Owner.Done(relay.Result{Reason: why, FromClient: from, ToClient: to})

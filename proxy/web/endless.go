@@ -86,8 +86,8 @@ func (e *Endless) cutReason() string {
 	return e.reason
 }
 
-// watchEndless adds a response without a length to [Conn.Endless]. cancel ends the request to the endpoint.
-func (x *exchange) watchEndless(r *http.Response, cancel context.CancelFunc) {
+// trackEndlessResponse adds a response without a length to [Conn.Endless]. cancel ends the request to the endpoint.
+func (x *exchange) trackEndlessResponse(r *http.Response, cancel context.CancelFunc) {
 	body, ok := r.Body.(*responseBody) // The body of an upgrade has another type.
 	if !ok || r.ContentLength >= 0 {
 		return

@@ -11,10 +11,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
-// minWaitForReset decides how [endpointConn.Close] treats an unanswered request whose client has disconnected. A client that has waited
+// givenUpAfter decides how [endpointConn.Close] treats an unanswered request whose client has disconnected. A client that has waited
 // this long has given up, so the connection is reset. A client that leaves sooner may not want a response at all, so the connection is
 // closed normally, and the request is still delivered.
-const minWaitForReset = time.Second
+const givenUpAfter = time.Second
 
 // endpointConn is an HTTP/1 connection to an endpoint. If net/http closes it while a request is unanswered, Close sends a TCP reset. That
 // keeps a hung endpoint from acting on the request later, when the client may already have retried it.
@@ -22,7 +22,7 @@ type endpointConn struct {
 	*dial.Conn
 	guard            *panics.Guard
 	unanswered       atomic.Pointer[unanswered] // nil from the first byte of the response on
-	bodyMayBePending atomic.Bool                // the last read may have brought a response's head without any of its body
+	bodyMayBePending atomic.Bool                // for headNeedsNoFlush: the last read may have brought a head without any body
 	closeOnce        sync.Once
 	release          func() // releases the connection's charge to the memory budget
 
@@ -87,8 +87,8 @@ func (c *endpointConn) Close() (err error) {
 	c.closeOnce.Do(func() {
 		defer c.release()
 		c.endReading()
-		u := c.unanswered.Load()
-		if mustReset := u != nil && (u.request.Err() == nil || time.Since(u.since) >= minWaitForReset); mustReset {
+		u := c.unanswered.Load() // u.request.Err is nil while the client still waits.
+		if mustReset := u != nil && (u.request.Err() == nil || time.Since(u.since) >= givenUpAfter); mustReset {
 			err = c.Reset()
 			return
 		}

@@ -20,7 +20,7 @@ func TestARequestIsResetOnlyIfItsClientWaitedBeforeItLeft(t *testing.T) {
 	defer l.Close()
 	left, leave := context.WithCancel(t.Context())
 	leave()
-	for waited, want := range map[time.Duration]error{minWaitForReset: syscall.ECONNRESET, -time.Hour: io.EOF} {
+	for waited, want := range map[time.Duration]error{givenUpAfter: syscall.ECONNRESET, -time.Hour: io.EOF} {
 		dialled, err := new(dial.Dialer).Dial(t.Context(), l.Addr().String(), nil)
 		if err != nil {
 			t.Fatal(err)

@@ -30,9 +30,9 @@ type exchange struct {
 	body     body
 	began    time.Time
 
-	charged                  int64       // The memory that the request has charged to the budget, in bytes.
-	manyParallel             bool        // The connection had many requests in progress, so this one gets less of the budget.
-	bodyAside, responseAside asideMemory // The part of the budget that is set aside for buffers that are still empty.
+	charged                              int64       // The memory that the request has charged to the budget, in bytes.
+	manyParallel                         bool        // The connection had many requests in progress, so this one gets less of the budget.
+	bodyReservation, responseReservation reservation // For empty buffers, which the budget would measure as free memory.
 
 	stall    stall         // Times out a body or a response that makes no progress.
 	client   access.Client // Zero until the access decision is made.
@@ -64,10 +64,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer func() { s.abortAfter(recover()) }()
 	defer conn.unref()
-	conn.markBegun()
+	conn.endWaitForFirstRequest()
 	x := &exchange{ResponseWriter: w, conn: conn, request: r, settings: s.current.Load(), began: time.Now()}
 	x.body = body{ReadCloser: r.Body, exchange: x}
-	conn.streams.handlerStarted()
+	conn.streamGate.handlerStarted()
 	defer x.release()
 	defer func() { x.end(recover()) }()
 	x.handle()
@@ -120,8 +120,8 @@ func (x *exchange) limitCleanup() {
 		control.SetWriteDeadline(until)
 	case !x.conn.client.HTTP2 && x.body.unfinished() && x.body.readErr.Load() == nil:
 		control.SetReadDeadline(until)
-		// net/http clears the read deadline if it has to interrupt a read that is still waiting to forward the body. The connection ends
-		// after this response in any case, so a timer closes it.
+		// The Transport may still be blocked in Body.Read. net/http interrupts that read, and clears the deadline as it does so. So a timer
+		// closes the connection, which ends after this response in any case.
 		if x.duplex {
 			x.conn.closeAfter(min(x.conn.idleTimeout, relay.MaxLinger))
 		}
@@ -146,7 +146,7 @@ func (x *exchange) handle() {
 		defer action.Release()
 	}
 	switch target := Target(r); {
-	case action.Take == nil && !x.charge():
+	case action.Take == nil && !x.charge(): // With Take, another protocol takes the connection instead.
 		x.refuseForBudget()
 	case action.Refusal != nil:
 		x.refuse(*action.Refusal)
@@ -161,7 +161,7 @@ func (x *exchange) handle() {
 	case action.Redirect == ToTLSPort:
 		x.redirect(withPort(r.Host, action.RedirectPort))
 	case action.Outgoing.AddSlash != "" && r.Header.Get("Upgrade") == "": // WebSocket clients do not follow redirects.
-		x.addSlash()
+		x.redirectToTrailingSlash(action.Outgoing.AddSlash)
 	default:
 		x.forward(action.Upstream)
 	}
@@ -217,14 +217,14 @@ func (x *exchange) redirect(host string) {
 	x.sendTo("https://"+host+strings.TrimPrefix(Target(x.request), "*"), http.StatusPermanentRedirect)
 }
 
-// addSlash redirects to the path with a trailing slash, for example from /emqx to /emqx/. GET and HEAD get status 301, as with nginx. Other
-// methods get 308, because clients may change the method to GET after a 301.
-func (x *exchange) addSlash() {
+// redirectToTrailingSlash redirects from /emqx to /emqx/, for example. GET and HEAD get status 301, as with nginx. Other methods get 308,
+// because clients may change the method to GET after a 301.
+func (x *exchange) redirectToTrailingSlash(location string) {
 	status := http.StatusPermanentRedirect
 	if x.request.Method == http.MethodGet || x.request.Method == http.MethodHead {
 		status = http.StatusMovedPermanently
 	}
-	x.sendTo(x.outgoing.AddSlash, status)
+	x.sendTo(location, status)
 }
 
 func (x *exchange) sendTo(location string, status int) {
@@ -283,7 +283,7 @@ func (x *exchange) WriteHeader(status int) {
 			h["Content-Type"] = nil // Without the key, net/http guesses a type from the body.
 		}
 		x.stall.responding()
-		x.conn.frames.expect(status)
+		x.conn.frameWatcher.expectOwnStatus(status)
 		if !x.conn.client.HTTP2 && x.duplex && x.body.unfinished() {
 			// The connection cannot be reused. net/http would read the rest of the body, ignore an error in it, and take the bytes after
 			// the error for a new request.
@@ -302,8 +302,8 @@ func (x *exchange) Write(p []byte) (int, error) {
 	}
 	x.stall.begin(writing)
 	defer x.stall.end(writing)
-	if len(p) >= bulkSize {
-		x.responseAside.clear(x.conn.server.budget)
+	if fillsBuffers := len(p) >= bulkSize; fillsBuffers {
+		x.responseReservation.clear(x.conn.server.budget)
 	}
 	n, err := x.ResponseWriter.Write(p)
 	x.sent += uint64(n)
@@ -348,9 +348,10 @@ func (x *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 func (x *exchange) log() {
 	x.conn.server.Count(x.status)
 	path, _, _ := strings.Cut(Target(x.request), "?")
+	namedByLoadBalancer := x.client.Named().Addr()
 	r := accesslog.Record{
 		Status: x.status, Reason: x.reason, SessionTime: time.Since(x.began), BytesSent: x.sent, BytesReceived: x.body.bytesRead.Load(),
-		ForwardedAddr: x.client.Named().Addr(), Attempts: x.attempts,
+		ForwardedAddr: namedByLoadBalancer, Attempts: x.attempts,
 		Method: x.request.Method, Host: x.request.Host, Path: path, HTTPVersion: x.request.Proto, AnswerTime: x.answeredIn,
 	}
 	if x.upgraded {

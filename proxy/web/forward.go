@@ -51,9 +51,11 @@ func (x *exchange) forward(u *Upstream) {
 	}
 	p.ModifyResponse = func(r *http.Response) error {
 		x.rewriteLocation(r, u)
-		x.watchEndless(r, cancel)
-		if x.flushWrites = x.headNeedsNoFlush(r); !x.flushWrites {
-			p.FlushInterval = -1
+		x.trackEndlessResponse(r, cancel)
+		if x.headNeedsNoFlush(r) {
+			x.flushWrites = true // x.Write flushes the head along with the body.
+		} else {
+			p.FlushInterval = -1 // ReverseProxy flushes the head at once, and then each write.
 		}
 		return nil
 	}
@@ -61,7 +63,7 @@ func (x *exchange) forward(u *Upstream) {
 }
 
 // headNeedsNoFlush reports whether the head of a response can be sent together with the body, because the body is empty or has begun to
-// arrive. That usually saves a write. Otherwise the caller sets FlushInterval, and ReverseProxy flushes the head separately.
+// arrive. That usually saves a write.
 func (x *exchange) headNeedsNoFlush(r *http.Response) bool {
 	if r.ContentLength < 0 || x.duplex && x.body.unfinished() {
 		return false
@@ -74,10 +76,11 @@ func (x *exchange) headNeedsNoFlush(r *http.Response) bool {
 func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	r.Out.URL = urlOf(cmp.Or(x.outgoing.Target, Target(r.In)))
 	h, edits := r.Out.Header, x.outgoing.Edits
-	maps.DeleteFunc(h, func(name string, _ []string) bool { return !x.client.Passes(name) })
+	mustNotPass := func(name string, _ []string) bool { return !x.client.Passes(name) }
+	maps.DeleteFunc(h, mustNotPass)
 	maps.DeleteFunc(r.Out.Trailer, func(name string, _ []string) bool { return forwarded.Reserved(name) || edits.Replace(name) })
 	scheme, host := x.client.Scheme(), r.In.Host
-	if x.client.Forwarded() {
+	if viaTrustedBalancer := x.client.Forwarded(); viaTrustedBalancer {
 		scheme, host = cmp.Or(r.In.Header.Get("X-Forwarded-Proto"), scheme), cmp.Or(r.In.Header.Get("X-Forwarded-Host"), host)
 	}
 	h.Set(forwarded.For, x.client.ForwardedFor())
@@ -86,7 +89,8 @@ func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	if h[forwarded.RealIP] != nil { // Overwrite it: a load balancer that does not set it passes on whatever the client has sent.
 		h.Set(forwarded.RealIP, x.client.Addr().Addr().String())
 	}
-	maps.DeleteFunc(h, func(name string, _ []string) bool { return edits.Replace(name) })
+	isReplaced := func(name string, _ []string) bool { return edits.Replace(name) }
+	maps.DeleteFunc(h, isReplaced)
 	for name, value := range edits.Added {
 		h.Set(name, value)
 	}
@@ -100,7 +104,8 @@ func (x *exchange) rewriteLocation(r *http.Response, u *Upstream) {
 	switch {
 	case location == "":
 	case x.outgoing.Target != "":
-		r.Header.Set("Location", x.outgoing.Location(location, x.request.Host, r.Request.Host, r.Request.URL.Host))
+		publicHost, sentHost, endpointAddr := x.request.Host, r.Request.Host, r.Request.URL.Host
+		r.Header.Set("Location", x.outgoing.Location(location, publicHost, sentHost, endpointAddr))
 	case !strings.EqualFold(r.Request.Host, x.request.Host):
 		origin := "http://" + r.Request.Host
 		if u.current.Load().Dialer.TLS != nil {

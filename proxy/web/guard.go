@@ -17,14 +17,14 @@ const (
 
 // guardedIO returns the results of f, or [panics.ErrRecovered] after a panic, which closes the connection.
 func (c *Conn) guardedIO(f func() (int, error)) (n int, err error) {
-	if !c.guarded(func() { n, err = f() }) {
+	if !c.guardAgainstPanic(func() { n, err = f() }) {
 		return 0, panics.ErrRecovered
 	}
 	return n, err
 }
 
-// guarded calls f. If f panics, guarded closes the connection and returns false.
-func (c *Conn) guarded(f func()) bool {
+// guardAgainstPanic calls f. If f panics, it closes the connection and returns false.
+func (c *Conn) guardAgainstPanic(f func()) bool {
 	if c.server.guard.Run(inConnection, f) {
 		return true
 	}

@@ -22,25 +22,25 @@ import (
 
 // rejected counts and logs a request that never reached the handler. Its method, host and path are unknown.
 func (c *Conn) rejected(status int, reason string, err error) {
-	c.markBegun()
+	c.endWaitForFirstRequest()
 	c.server.Count(status)
 	c.client.Owner.Log(accesslog.Record{Status: status, Reason: reason}, err)
 }
 
-// watchOutput looks for rejections in p. It must be called with all bytes for the client, before they are sent.
-func (c *Conn) watchOutput(p []byte) {
-	if c.frames != nil {
-		c.frames.watch(p)
+// logRejections must be called with all bytes for the client, before they are sent.
+func (c *Conn) logRejections(p []byte) {
+	if c.frameWatcher != nil {
+		c.frameWatcher.watch(p)
 		return
 	}
 	c.mu.Lock()
-	fromNetHTTP := !c.handled
-	c.handled = true
+	fromNetHTTP := !c.requestNoticed
+	c.requestNoticed = true // Log a rejection only once.
 	c.mu.Unlock()
 	if !fromNetHTTP {
 		return
 	}
-	c.mustLinger.Store(true)
+	c.mustLinger.Store(true) // Closing with unread input could destroy the response.
 	// The status line is, for example, "HTTP/1.1 400 Bad Request: missing required Host header".
 	line, _, _ := strings.Cut(string(p[:min(len(p), 200)]), "\r")
 	if parts := strings.SplitN(line, " ", 3); len(parts) == 3 {
@@ -62,10 +62,10 @@ const (
 // not sent, or an RST_STREAM or GOAWAY frame that reports a violation of the protocol. The watcher needs no lock, because only one
 // goroutine writes frames at a time.
 type frameWatcher struct {
-	rejected func(status int, reason string, err error)
-	granted  func(n int)  // Gets the increment of each connection-level WINDOW_UPDATE.
-	expected atomic.Int32 // The handler's own 400 and 431 responses that the watcher has not seen yet.
-	decoder  *hpack.Decoder
+	rejected       func(status int, reason string, err error)
+	onWindowUpdate func(n int)  // Gets each connection-level increment, from which [uploads] tracks buffered bodies.
+	expected       atomic.Int32 // The handler's own 400 and 431 responses that the watcher has not seen yet.
+	decoder        *hpack.Decoder
 
 	stopped bool // A write has failed, so it is no longer known where frames begin.
 
@@ -73,8 +73,8 @@ type frameWatcher struct {
 	left  int    // The number of payload bytes of the current frame that are still to come.
 }
 
-func newFrameWatcher(rejected func(int, string, error), granted func(int)) *frameWatcher {
-	w := &frameWatcher{rejected: rejected, granted: granted}
+func newFrameWatcher(rejected func(int, string, error), onWindowUpdate func(int)) *frameWatcher {
+	w := &frameWatcher{rejected: rejected, onWindowUpdate: onWindowUpdate}
 	// 4096 is the default size of the HPACK table, which net/http does not exceed.
 	w.decoder = hpack.NewDecoder(4096, func(f hpack.HeaderField) {
 		if f.Name != ":status" {
@@ -93,9 +93,8 @@ func isRejection(status int) bool {
 	return status == http.StatusBadRequest || status == http.StatusRequestHeaderFieldsTooLarge
 }
 
-// expect announces a status that the handler is about to send, so that the watcher does not take it for a rejection by net/http. w may be
-// nil.
-func (w *frameWatcher) expect(status int) {
+// expectOwnStatus announces the handler's status, so that the watcher does not take it for a rejection by net/http. w may be nil.
+func (w *frameWatcher) expectOwnStatus(status int) {
 	if w != nil && isRejection(status) {
 		w.expected.Add(1)
 	}
@@ -142,7 +141,7 @@ func (w *frameWatcher) frameEnded() {
 	switch kind {
 	case http2.FrameWindowUpdate:
 		if stream == 0 && len(payload) >= numberSize {
-			w.granted(int(binary.BigEndian.Uint32(payload)))
+			w.onWindowUpdate(int(binary.BigEndian.Uint32(payload)))
 		}
 		return
 	case http2.FrameHeaders, http2.FrameContinuation:

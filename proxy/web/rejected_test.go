@@ -62,7 +62,7 @@ func TestBodyBytesAfterAFailedWriteAreNotReadAsFrames(t *testing.T) {
 		for content, body := range bodies {
 			t.Run(failure+"/"+content, func(t *testing.T) {
 				var seen sightings
-				w := &wire{Conn: conn, parent: &Conn{server: new(Server), frames: seen.newWatcher(), client: Client{Counters: new(relay.Counters)}}}
+				w := &wire{Conn: conn, parent: &Conn{server: new(Server), frameWatcher: seen.newWatcher(), client: Client{Counters: new(relay.Counters)}}}
 
 				// net/http drops the rest of the first frame, which is exactly as long as the header of the second.
 				first := frame(http2.FrameData, 0, 1, make([]byte, 100))

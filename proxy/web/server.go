@@ -81,7 +81,7 @@ func (s *Server) newHTTP(settings *Settings) *http.Server {
 		ErrorLog:  s.errorLog,
 		ConnState: func(c net.Conn, state http.ConnState) { c.(*wire).stateChanged(state) },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return context.WithValue(ctx, connKey{}, c.(*wire).parent)
+			return context.WithValue(ctx, connKey{}, c.(*wire).parent) // Serve has wrapped c; parent is the *Conn.
 		},
 	}
 }
@@ -90,12 +90,15 @@ func (s *Server) newHTTP(settings *Settings) *http.Server {
 func (s *Server) Serve(client Client) *Conn {
 	current := s.current.Load()
 	c := &Conn{client: client, server: s, idleTimeout: current.IdleTimeout}
-	c.refs.Store(1)
+	c.refs.Store(1) // Held until the connection closes.
 	server := current.http1
 	if client.HTTP2 {
 		server = s.newHTTP2(&current.Settings)
-		c.http2, c.uploads = server, newUploads(s.budget)
-		c.frames, c.streams = newFrameWatcher(c.rejected, c.uploads.granted), newStreamGate(c.uploads)
+		c.http2 = server
+		// These watch the frames, to limit the connection's memory and to log rejected requests.
+		c.uploads = newUploads(s.budget)
+		c.frameWatcher = newFrameWatcher(c.rejected, c.uploads.releaseConsumed)
+		c.streamGate = newStreamGate(c.uploads)
 		c.firstRequestTimer.Store(time.AfterFunc(current.HeaderTimeout, c.noFirstRequest))
 	}
 	l := &singleListener{&wire{client.Conn, c}}
@@ -108,7 +111,7 @@ func (s *Server) Serve(client Client) *Conn {
 	return c
 }
 
-// Count counts a request that was answered with a status.
+// Count adds a response to [Server.Requests]. Package proxy calls it for requests that it refuses before Serve.
 func (s *Server) Count(status int) {
 	if digit := status / 100; digit < len(s.requests) {
 		s.requests[digit].Add(1)

@@ -39,10 +39,14 @@ func (g *streamGate) throttle(p []byte) {
 	for g != nil && len(p) > g.skip {
 		p = p[g.skip:]
 		n := min(frameHeaderSize-len(g.header), len(p))
-		if g.header, g.skip, p = append(g.header, p[:n]...), 0, p[n:]; len(g.header) < frameHeaderSize {
+		g.header = append(g.header, p[:n]...)
+		g.skip, p = 0, p[n:]
+		if len(g.header) < frameHeaderSize {
 			return
 		}
-		length, stream := int(binary.BigEndian.Uint32(g.header)>>8), binary.BigEndian.Uint32(g.header[5:])&^(1<<31)
+		const reservedBit = 1 << 31
+		length := int(binary.BigEndian.Uint32(g.header) >> 8) // 24 bits
+		stream := binary.BigEndian.Uint32(g.header[5:]) &^ reservedBit
 		switch kind := http2.FrameType(g.header[3]); {
 		case kind == http2.FrameHeaders && stream > g.lastStream:
 			g.lastStream = stream
@@ -57,8 +61,8 @@ func (g *streamGate) throttle(p []byte) {
 	}
 }
 
-// acquireToken waits until another uncharged request is allowed. A refused request keeps its token until its handler ends, which may take
-// until the connection closes if the client does not read.
+// acquireToken waits until another uncharged request is allowed. A request that the budget has refused keeps its token until its handler
+// ends. If the client does not read, that may take until the connection closes.
 func (g *streamGate) acquireToken() {
 	for {
 		select {
@@ -93,8 +97,7 @@ func (g *streamGate) handlerStarted() {
 	}
 }
 
-// handlerAccounted is called when a handler has charged its request, or ends without a charge.
-func (g *streamGate) handlerAccounted() {
+func (g *streamGate) handlerChargedOrEnded() {
 	if g != nil {
 		g.handlers.Add(-1)
 		g.releaseToken()

@@ -37,7 +37,7 @@ func (b *upgradedBody) CloseWrite() error {
 
 // guardedCopy calls b.copy. If that panics, it recovers and closes the connection.
 func (b *upgradedBody) guardedCopy(to io.Writer, from io.Reader) (copied int64, err error) {
-	if !b.conn.guarded(func() { copied, err = b.copy(to, from) }) {
+	if !b.conn.guardAgainstPanic(func() { copied, err = b.copy(to, from) }) {
 		return 0, panics.ErrRecovered
 	}
 	return copied, err
@@ -47,7 +47,7 @@ func (b *upgradedBody) guardedCopy(to io.Writer, from io.Reader) (copied int64, 
 func (b *upgradedBody) copy(to io.Writer, from io.Reader) (copied int64, err error) {
 	memory := b.conn.server.budget
 	small, cost := make([]byte, idleCopySize), budget.Amount{Memory: copySize}
-	copyOnce := func(buffer []byte) (more bool) {
+	copyOnce := func(buffer []byte) (isBulk bool) {
 		var n int
 		if n, err = from.Read(buffer); n > 0 {
 			written, writeErr := to.Write(buffer[:n])

@@ -12,9 +12,9 @@ import (
 // budget. Its size is derived from the frames: DATA frames fill it, and net/http sends a WINDOW_UPDATE for the bytes that have left it.
 
 const (
-	// freeUpload is how many bytes may be buffered without a further charge, so that uploads continue even if the budget is full. The
-	// requests' own charges include them. They cover a frame, and the 4 KiB that net/http collects before it sends a WINDOW_UPDATE.
-	freeUpload = maxFrameSize + 8<<10
+	// prepaidUpload is the part of the buffer that is charged with the request, so that uploads continue even if the budget is full. It
+	// must exceed a frame plus the 4 KiB that net/http collects before it sends a WINDOW_UPDATE.
+	prepaidUpload = maxFrameSize + 8<<10
 	// uploadRetry is how often a connection that waits asks the budget again.
 	uploadRetry = 250 * time.Millisecond
 )
@@ -25,7 +25,7 @@ type uploads struct {
 	wake   chan struct{} // Wakes await when fewer bytes are buffered, or the connection is closed.
 
 	mu           sync.Mutex
-	readBuffers  asideMemory // Reserves memory for the read buffers, until a body fills them and the budget can measure them.
+	readBuffers  reservation // For the frame and TLS buffers, which count as free memory until a body fills them.
 	buffered     int64
 	windowOpened bool // The first WINDOW_UPDATE was sent. It only sets the window's size, and frees nothing.
 	closed       bool
@@ -35,8 +35,7 @@ func newUploads(b *budget.Budget) *uploads {
 	return &uploads{budget: b, wake: make(chan struct{}, 1)}
 }
 
-// setAside reserves at least n bytes for the read buffers.
-func (u *uploads) setAside(n int64) {
+func (u *uploads) reserveReadBuffers(n int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if !u.closed {
@@ -44,8 +43,8 @@ func (u *uploads) setAside(n int64) {
 	}
 }
 
-// clearAside undoes setAside. u may be nil.
-func (u *uploads) clearAside() {
+// endReservation undoes reserveReadBuffers. u may be nil.
+func (u *uploads) endReservation() {
 	if u != nil {
 		u.readBuffers.clear(u.budget)
 	}
@@ -54,13 +53,13 @@ func (u *uploads) clearAside() {
 // await is called before net/http gets a DATA frame of n bytes. It waits until they fit into the budget.
 func (u *uploads) await(n int) {
 	if fillsReadBuffers := n >= bulkSize; fillsReadBuffers {
-		u.clearAside()
+		u.endReservation()
 	}
-	if u.take(n) {
+	if u.tryCharge(n) {
 		return
 	}
 	u.budget.CountRefusal(budget.Backlog)
-	for !u.take(n) {
+	for !u.tryCharge(n) {
 		select {
 		case <-u.wake:
 		case <-time.After(uploadRetry):
@@ -68,11 +67,11 @@ func (u *uploads) await(n int) {
 	}
 }
 
-func (u *uploads) take(n int) bool {
+func (u *uploads) tryCharge(n int) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.closed {
-		return true
+		return true // Ends the wait.
 	}
 	buffered := min(u.buffered+int64(min(n, maxFrameSize)), receiveWindow) // net/http rejects more
 	if more := uploadCost(buffered) - uploadCost(u.buffered); more > 0 && !u.budget.Take(budget.Backlog, budget.Amount{Memory: more}) {
@@ -82,8 +81,8 @@ func (u *uploads) take(n int) bool {
 	return true
 }
 
-// granted is called when net/http adds n bytes to the window of the connection.
-func (u *uploads) granted(n int) {
+// releaseConsumed releases the charge for n bytes, when net/http adds them to the connection's window.
+func (u *uploads) releaseConsumed(n int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.windowOpened {
@@ -100,7 +99,7 @@ func (u *uploads) close() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.closed = true
-	u.clearAside()
+	u.endReservation()
 	u.shrinkTo(0)
 }
 
@@ -112,4 +111,4 @@ func (u *uploads) shrinkTo(buffered int64) {
 	beat.Wake(u.wake)
 }
 
-func uploadCost(buffered int64) int64 { return max(buffered-freeUpload, 0) }
+func uploadCost(buffered int64) int64 { return max(buffered-prepaidUpload, 0) }

@@ -89,15 +89,15 @@ type attempt struct {
 // dial is called by net/http.
 func (t *transport) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	a := ctx.Value(attemptKey{}).(*attempt)
-	var header []byte
+	var proxyHeader []byte
 	if t.Dialer.Proxy != 0 {
 		x := a.exchange
-		if !x.conn.guarded(func() { header = x.client.AppendProxyHeader(nil, t.Dialer.Proxy) }) {
+		if !x.conn.guardAgainstPanic(func() { proxyHeader = x.client.AppendProxyHeader(nil, t.Dialer.Proxy) }) {
 			return nil, &dialError{panics.ErrRecovered}
 		}
 	}
 	began := time.Now()
-	conn, err := t.dialCharged(ctx, a, addr, header)
+	conn, err := t.dialWithinBudget(ctx, a, addr, proxyHeader)
 	if err != nil {
 		return nil, &dialError{err}
 	}
@@ -135,14 +135,17 @@ func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// abandonEndpoint ends the lease on the endpoint after a panic of the handler. ReverseProxy would do that only if it had begun to copy the
-// response body.
+// endpointNotToBlame is the outcome of a failure that does not count against the endpoint's health.
+const endpointNotToBlame = balancer.Broken
+
+// abandonEndpoint ends the lease on the endpoint after a panic of the handler. Closing the response body normally ends it, but
+// httputil.ReverseProxy closes the body only if it has begun to copy it.
 func (x *exchange) abandonEndpoint() {
 	switch {
 	case x.response != nil:
 		x.response.Close()
 	case x.lease != nil:
-		x.lease.Done(balancer.Broken)
+		x.lease.Done(endpointNotToBlame)
 	}
 }
 
@@ -161,7 +164,7 @@ func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*ht
 	ctx := context.WithValue(r.Context(), attemptKey{}, a)
 	out := r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
 		x.endpoint = got.Conn.(*endpointConn)
-		x.endpoint.markUnanswered(r.Context())
+		x.endpoint.markUnanswered(r.Context()) // Until the response begins, a close may reset the connection.
 	}}))
 	to := *r.URL
 	to.Host = lease.Addr()
@@ -186,22 +189,21 @@ func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*ht
 	return response, nil
 }
 
-// outcomeOf returns what an error says about the endpoint's health. balancer.Broken does not count against the endpoint. fresh means that
-// the connection was dialled for this request.
+// outcomeOf returns what an error says about the endpoint's health. fresh means that the connection was dialled for this request.
 func (x *exchange) outcomeOf(lease *balancer.Lease, err error, fresh bool) balancer.Outcome {
 	_, dialFailed := errors.AsType[*dialError](err)
 	switch {
 	case x.request.Context().Err() != nil, x.body.readErr.Load() != nil, errors.Is(err, panics.ErrRecovered):
-		return balancer.Broken
+		return endpointNotToBlame
 	case dialFailed:
 		return dial.Outcome(err)
 	case dial.IsTimeout(err): // This request may just be slow, so only ask for a health check.
 		lease.Suspect()
-		return balancer.Broken
+		return endpointNotToBlame
 	case !fresh: // The endpoint has closed the idle connection just before it got the request.
-		return balancer.Broken
+		return endpointNotToBlame
 	}
-	return balancer.Unserved
+	return balancer.Unserved // The endpoint accepted the connection, but did not respond.
 }
 
 // hashKey returns the client's key for hash balancing. hashOn is UpstreamSettings.HashKey.

@@ -12,7 +12,7 @@ import (
 )
 
 // wire wraps a client's net.Conn for net/http, so that its [Conn] sees every read and write. It counts bytes, applies the idle timeout and
-// the memory budget, and recovers panics.
+// the memory budget, logs the requests that net/http rejects, and recovers panics.
 type wire struct {
 	net.Conn
 	parent *Conn
@@ -36,11 +36,11 @@ func (w *wire) read(p []byte) (int, error) {
 		n, err := w.Conn.Read(p)
 		switch {
 		case n > 0:
-			if c.received(n); !c.chargeHead(n) {
+			if c.received(n); !c.chargeIfRequestHead(n) {
 				return 0, c.refuseHead()
 			}
-			c.streams.throttle(p[:n])
-		case !dial.IsTimeout(err):
+			c.streamGate.throttle(p[:n])
+		case !dial.IsTimeout(err): // The remaining cases are timeouts.
 		case !upgraded:
 			c.timedOut()
 		case time.Since(time.Unix(0, c.lastActive.Load())) < c.idleTimeout:
@@ -54,11 +54,11 @@ func (w *wire) read(p []byte) (int, error) {
 
 func (w *wire) write(p []byte) (int, error) {
 	c := w.parent
-	c.watchOutput(p)
+	c.logRejections(p)
 	w.limitWrite()
 	n, err := w.Conn.Write(p)
 	if err != nil || n < len(p) {
-		c.frames.stop()
+		c.frameWatcher.stop() // The boundaries of HTTP/2 frames are lost.
 	} else {
 		w.Conn.SetWriteDeadline(time.Time{}) // TLS may have to respond to a KeyUpdate long after this write.
 	}
@@ -90,7 +90,7 @@ func (w *wire) CloseWrite() error {
 // and interrupts a Close that does.
 func (w *wire) Close() error {
 	if w.parent.mustLinger.Load() {
-		w.parent.guarded(func() {
+		w.parent.guardAgainstPanic(func() {
 			w.limitWrite()
 			relay.Linger(w.Conn)
 		})
@@ -99,7 +99,7 @@ func (w *wire) Close() error {
 }
 
 func (w *wire) stateChanged(state http.ConnState) {
-	w.parent.guarded(func() { w.parent.stateChanged(state) })
+	w.parent.guardAgainstPanic(func() { w.parent.stateChanged(state) })
 }
 
 func (c *Conn) received(n int) {
@@ -125,8 +125,8 @@ func (c *Conn) touch() {
 func (c *Conn) timedOut() {
 	c.mu.Lock()
 	awaitsRequest := c.state == http.StateNew || c.state == http.StateIdle
-	headIncomplete := awaitsRequest && !c.idle && !c.client.HTTP2 && !c.handled
-	c.handled = c.handled || headIncomplete // net/http answers a partial line with 400, which must not be logged as well.
+	headIncomplete := awaitsRequest && !c.idle && !c.client.HTTP2 && !c.requestNoticed
+	c.requestNoticed = c.requestNoticed || headIncomplete // net/http answers a partial line with 400, which must not be logged as well.
 	c.mu.Unlock()
 	if awaitsRequest {
 		c.setReason(relay.IdleTimeout)

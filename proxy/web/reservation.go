@@ -9,9 +9,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// mqedge refuses HTTP requests when its memory budget is used up. The budget measures the process's memory, but a buffer counts there only
-// once data has filled it. By then it is too late to refuse the request. So a request reserves ("sets aside") the memory for its buffers in
-// advance, with [budget.Budget.SetAside]. It ends the reservation when the buffers are filled, or are no longer needed.
+// Each HTTP request is charged to a memory budget, and refused if it does not fit. The budget measures the process's memory to learn what
+// is free, but a buffer shows there only once data has filled it. So besides its charge, a request reserves the memory for its empty
+// buffers. It ends the reservation when they are filled, or are no longer needed.
 
 const (
 	// recordSize is the payload of a full TLS record.
@@ -20,16 +20,16 @@ const (
 	bulkSize = 8 << 10
 )
 
-// asideMemory tracks an amount that is set aside in the budget. Its methods may be called concurrently.
-type asideMemory struct{ bytes atomic.Int64 }
+// reservation is memory that the budget must not count as free. Its methods may be called concurrently.
+type reservation struct{ bytes atomic.Int64 }
 
-func (a *asideMemory) set(b *budget.Budget, n int64) {
-	if previous := a.bytes.Swap(n); previous != n {
+func (r *reservation) set(b *budget.Budget, n int64) {
+	if previous := r.bytes.Swap(n); previous != n {
 		b.SetAside(n - previous)
 	}
 }
 
-func (a *asideMemory) clear(b *budget.Budget) { a.set(b, 0) }
+func (r *reservation) clear(b *budget.Budget) { r.set(b, 0) }
 
 // bufferSizes is how much memory a request may fill later.
 type bufferSizes struct {
@@ -44,8 +44,8 @@ func (x *exchange) bufferSizes() bufferSizes {
 		length = math.MaxInt64
 	}
 	s := bufferSizes{body: min(length, copySize), response: copySize}
-	if x.conn.client.HTTP2 {
-		s.read, s.body = min(length, maxFrameSize), s.body+min(length, freeUpload)
+	if x.conn.client.HTTP2 { // net/http buffers a frame, and body bytes that the endpoint has not taken; see uploads.go.
+		s.read, s.body = min(length, maxFrameSize), s.body+min(length, prepaidUpload)
 	}
 	if x.client.Secure() {
 		s.read += 4 * min(length, recordSize) // Three copies of a record (read, collected, decrypted), plus slack.
@@ -55,13 +55,13 @@ func (x *exchange) bufferSizes() bufferSizes {
 }
 
 // adjustChargeForUpgrade is called when the connection becomes a WebSocket. It returns the response buffer's memory to the budget, because
-// [upgradedBody.copy] accounts for its own buffers. That method does not account for the TLS buffers, so memory is set aside for them.
+// [upgradedBody.copy] accounts for its own buffers. That method does not account for the TLS buffers, so they are reserved here.
 func (x *exchange) adjustChargeForUpgrade() {
 	b := x.conn.server.budget
-	x.shrinkCharge(copySize)
-	x.responseAside.clear(b)
+	x.reduceChargeBy(copySize)
+	x.responseReservation.clear(b)
 	if x.client.Secure() {
-		x.bodyAside.set(b, 2*recordSize)
+		x.bodyReservation.set(b, 2*recordSize) // Reuse the field for the TLS buffers.
 	}
 }
 
@@ -77,8 +77,8 @@ func (b responseBuffers) Get() []byte {
 	if !isEventStream(x.Header()) {
 		return b.large.Get()
 	}
-	x.shrinkCharge(copySize)
-	x.responseAside.clear(x.conn.server.budget)
+	x.reduceChargeBy(copySize)
+	x.responseReservation.clear(x.conn.server.budget)
 	return make([]byte, idleCopySize)
 }
 
