@@ -92,13 +92,13 @@ func ReadAccepted(r io.Reader, key string) ([]byte, error) {
 	return rest, nil
 }
 
-func checkStatusLine(line []byte, whole bool) error {
+func checkStatusLine(line []byte, lineComplete bool) error {
 	const version = "HTTP/1.1 "
 	n := min(len(line), len(version))
 	if string(line[:n]) != version[:n] {
 		return invalidResponse("not HTTP/1.1: %w", guessProtocol(line))
 	}
-	if !whole {
+	if !lineComplete {
 		return nil
 	}
 	line = line[n:]

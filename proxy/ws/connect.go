@@ -14,7 +14,7 @@ import (
 var ErrClosed = errors.New("the WebSocket was closed before the first packet was complete")
 
 // maxFrameOverhead is how many bytes of frame headers and pings may come in addition to the limit for the first packet. A client that sends
-// each byte in a frame of its own needs six times the size of the packet.
+// each byte in a frame of its own adds six header bytes per byte, and may be refused for that.
 const maxFrameOverhead = 1 << 10
 
 // ReadConnect reads a client's frames until a CONNECT packet of at most limit bytes is complete; it may span several frames. rest is what
@@ -23,7 +23,7 @@ const maxFrameOverhead = 1 << 10
 // It also returns all received bytes from the first frame on, to be forwarded unchanged. They may end within a frame. Pings among them are
 // left for the endpoint to answer. [CloseCode] turns an error into the close code for the client.
 func ReadConnect(r io.Reader, rest []byte, limit int) (mqtt.Connect, []byte, error) {
-	p := payloadReader{src: r, raw: rest, limit: limit + maxFrameOverhead, frames: frameParser{flags: masked}}
+	p := payloadReader{src: r, raw: rest, limit: limit + maxFrameOverhead, frames: frameParser{flags: sentByClient}}
 	c, _, err := mqtt.ReadConnect(&p, nil, limit)
 	return c, p.raw, err
 }

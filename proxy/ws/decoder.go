@@ -16,29 +16,29 @@ type Decoder struct {
 // NewDecoder returns a decoder for the frames of a client, or else for those of a server.
 func NewDecoder(fromClient bool) *Decoder {
 	if fromClient {
-		return &Decoder{frames: frameParser{flags: masked}}
+		return &Decoder{frames: frameParser{flags: sentByClient}}
 	}
 	return new(Decoder)
 }
 
 // Decode returns the payload in p, and the pong frames that answer the pings in p. ok is false after a close frame or an invalid frame.
 func (d *Decoder) Decode(p []byte) (payload, pongs []byte, ok bool) {
-	for len(p) > 0 && d.frames.state < closed {
+	for len(p) > 0 && !d.frames.stopped() {
 		var control []byte
 		if payload, control, p = d.next(payload, p); len(control) > 0 && control[0]&opcodeBits == opPing {
 			pongs = d.appendPong(pongs, control)
 		}
 	}
-	return payload, pongs, d.frames.state < closed
+	return payload, pongs, !d.frames.stopped()
 }
 
 // Rewrite decodes p, the next bytes from a client, passes the payload to edit, and appends the result to dst in new frames. Control frames
 // keep their position. From an invalid frame on, everything is passed on unchanged, so that the receiver sees the fault.
 func (d *Decoder) Rewrite(dst, p []byte, edit func(payload []byte) []byte) []byte {
 	var payload, control []byte
-	for len(p) > 0 && d.frames.state < closed {
+	for len(p) > 0 && !d.frames.stopped() {
 		payload, control, p = d.next(payload, p)
-		if collectMore := len(control) == 0 && len(p) > 0 && d.frames.state < closed; collectMore {
+		if collectMore := len(control) == 0 && len(p) > 0 && !d.frames.stopped(); collectMore {
 			continue
 		}
 		if edited := edit(payload); len(edited) > 0 {
@@ -65,9 +65,11 @@ func (d *Decoder) next(payload, p []byte) (_, controlFrame, rest []byte) {
 	}
 	d.partial = append(d.partial, p[0])
 	f.next(p[:1])
-	partialComplete := f.state == closed || f.state == inPayload && (f.flags&control == 0 || f.left == 0)
-	if partialComplete {
-		if f.flags&control != 0 {
+	isControl := f.flags&inControlFrame != 0
+	dataHeaderEnded := !isControl && f.state == inPayload
+	controlFrameEnded := f.state == closed || isControl && f.state == inPayload && f.left == 0
+	if dataHeaderEnded || controlFrameEnded {
+		if isControl {
 			controlFrame = d.partial
 		}
 		d.partial = d.partial[:0]
@@ -79,38 +81,39 @@ func (d *Decoder) next(payload, p []byte) (_, controlFrame, rest []byte) {
 func (d *Decoder) appendPong(dst, ping []byte) []byte {
 	data := ping[len(ping)-int(ping[1]&0x7f):]
 	d.frames.unmask(data, data)
-	if d.frames.flags&masked == 0 {
+	if d.frames.flags&sentByClient == 0 {
 		return appendMasked(dst, opPong, data)
 	}
 	return appendServerPong(dst, data)
 }
 
-// Remainder lets the caller stop decoding, even in the middle of a frame, and forward all further bytes unchanged. The receiver expects a
-// new message, so the caller must first send it the result: a header for the rest of the current message, and any incomplete header or
-// control frame.
+// Remainder returns the bytes to send before switching from decoding to forwarding unchanged, even in the middle of a frame. The receiver
+// has so far got the payload in complete messages. So it needs a new header for the rest of the current message, and any incomplete header
+// or control frame.
 func (d *Decoder) Remainder() []byte {
 	f := &d.frames
-	if f.state >= closed {
+	if f.stopped() {
 		return nil
 	}
-	first, left, isOpen := byte(opBinary), f.left, f.flags&messageOpen != 0
+	firstByte := byte(opBinary)
+	payloadLeft, moreFragments := f.left, f.flags&messageOpen != 0
 	if len(d.partial) > 0 {
-		left, isOpen = 0, d.wasInMessage
+		payloadLeft, moreFragments = 0, d.wasInMessage
 	}
-	if !isOpen {
-		if left == 0 {
+	if !moreFragments {
+		if payloadLeft == 0 {
 			return slices.Clone(d.partial)
 		}
-		first |= isFinal
+		firstByte |= finalBit
 	}
 	var key [4]byte
 	for i := range key { // Rotate the key, so that it fits the next byte of the payload.
 		key[i] = f.key[(int(f.keyIndex)+i)&3]
 	}
-	h := appendClientHeader(nil, first, left, key)
-	if f.flags&masked == 0 {
+	h := appendClientHeader(nil, firstByte, payloadLeft, key)
+	if f.flags&sentByClient == 0 {
 		h = h[:len(h)-len(key)]
-		h[1] &^= isMasked
+		h[1] &^= maskBit
 	}
 	return append(h, d.partial...)
 }
@@ -121,7 +124,7 @@ func AppendClientFrame(dst, payload []byte) []byte { return appendMasked(dst, op
 func appendMasked(dst []byte, opcode byte, payload []byte) []byte {
 	var key [4]byte
 	rand.Read(key[:])
-	dst = slices.Grow(appendClientHeader(dst, isFinal|opcode, uint64(len(payload)), key), len(payload))
+	dst = slices.Grow(appendClientHeader(dst, finalBit|opcode, uint64(len(payload)), key), len(payload))
 	for i, c := range payload {
 		dst = append(dst, c^key[i&3])
 	}

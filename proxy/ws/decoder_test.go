@@ -13,7 +13,7 @@ func decoderFrames(ofClient bool) (stream, payload []byte) {
 		h := appendClientHeader(nil, first, uint64(len(data)), key)
 		if !ofClient {
 			h, key = h[:len(h)-4], [4]byte{}
-			h[1] &^= isMasked
+			h[1] &^= maskBit
 		}
 		stream = append(stream, h...)
 		for i, c := range data {
@@ -24,10 +24,10 @@ func decoderFrames(ofClient bool) (stream, payload []byte) {
 		}
 	}
 	add(opBinary, []byte("first"))
-	add(isFinal|opPing, []byte("ping"))
+	add(finalBit|opPing, []byte("ping"))
 	add(opContinuation, nil)
-	add(isFinal|opContinuation, []byte("second"))
-	add(isFinal|opBinary, bytes.Repeat([]byte("long"), 40))
+	add(finalBit|opContinuation, []byte("second"))
+	add(finalBit|opBinary, bytes.Repeat([]byte("long"), 40))
 	return stream, payload
 }
 
@@ -46,7 +46,7 @@ func TestFramesCanBeRelayedAfterDecodingStopsAtAnyByte(t *testing.T) {
 				for i := range pong[6:] {
 					pong[6+i] ^= pong[2+i&3]
 				}
-				pong = append([]byte{pong[0], pong[1] ^ isMasked}, pong[6:]...)
+				pong = append([]byte{pong[0], pong[1] ^ maskBit}, pong[6:]...)
 			}
 			if string(pong) != "\x8a\x04ping" {
 				t.Fatalf("client %t, at byte %d: the pong is %q", ofClient, at, pong)
@@ -56,7 +56,7 @@ func TestFramesCanBeRelayedAfterDecodingStopsAtAnyByte(t *testing.T) {
 }
 
 func TestDecodingEndsWithACloseFrameOrAnInvalidOne(t *testing.T) {
-	for _, last := range [][]byte{AppendClose(nil, CloseNormal), {isFinal | opText, 0}, AppendClientFrame(nil, []byte("masked"))} {
+	for _, last := range [][]byte{AppendClose(nil, CloseNormal), {finalBit | opText, 0}, AppendClientFrame(nil, []byte("masked"))} {
 		d := NewDecoder(false)
 		payload, _, ok := d.Decode(slices.Concat(AppendFrame(nil, []byte("before")), last, AppendFrame(nil, []byte("after"))))
 		if ok || string(payload) != "before" || d.Remainder() != nil {

@@ -27,14 +27,14 @@ func (u *Unmasked) Bytes() []byte { return u.buf[:u.n] }
 // Follower tracks the frame and packet boundaries of a relayed WebSocket without changing it, so that mqedge can insert a frame of its own.
 // Its methods are those of [mqtt.Follower], but the bytes include the frame headers. The zero value is ready for use.
 //
-// It must see each direction from the first frame on, including the bytes that [ReadConnect] and [ReadConnack] have already read, or that
-// follow [ReadAccepted]. After an invalid frame, a direction cannot be followed any more.
+// It must see each direction from the first frame on, including the bytes that [ReadConnect], [ReadConnack] or [ReadAccepted] have
+// returned. After an invalid frame, a direction cannot be followed any more.
 type Follower struct {
 	client, server frameParser
 	packets        mqtt.Follower
 }
 
-// Packets returns the inner follower, which tracks the MQTT packets in the frames. Only f may pass bytes to it.
+// Packets returns the inner follower, which tracks the MQTT packets in the frames. Callers must not pass bytes to it.
 func (f *Follower) Packets() *mqtt.Follower { return &f.packets }
 
 // ClosedByServer reports whether the server has sent a close frame, and the client has answered with its own.
@@ -48,7 +48,7 @@ func (f *Follower) FromClient(p []byte) (messages int, ok bool) { return f.Obser
 
 // ObserveClient is FromClient, and also shows the packets to o unless that is nil.
 func (f *Follower) ObserveClient(p []byte, o Observer) (messages int, ok bool) {
-	f.client.flags |= masked
+	f.client.flags |= sentByClient
 	if f.server.state == closed && f.client.state != closed {
 		f.client.flags |= answersClose
 	}

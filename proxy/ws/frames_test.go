@@ -53,7 +53,7 @@ func follow(f *frameParser, b string, step int) string {
 			var payload []byte
 			payload, piece = f.next(piece)
 			plain := make([]byte, len(payload))
-			if f.flags&masked == 0 {
+			if f.flags&sentByClient == 0 {
 				copy(plain, payload)
 			} else if n := f.unmask(plain[:len(plain)/2], payload); n < len(plain) {
 				f.unmask(plain[n:], payload[n:]) // in two parts, as a small buffer has it
@@ -85,7 +85,7 @@ func TestFramesGiveTheirMessagesHoweverTheyAreCut(t *testing.T) {
 				var f frameParser
 				in := strings.Join(tt.in, "")
 				if fromClient {
-					f.flags, in = masked, ""
+					f.flags, in = sentByClient, ""
 					for _, one := range tt.in {
 						in += mask(one)
 					}
@@ -122,7 +122,7 @@ func TestBrokenFramesAreKnownByTheirHeader(t *testing.T) {
 	} {
 		f := frameParser{}
 		if tt.fromClient {
-			f.flags = masked
+			f.flags = sentByClient
 		}
 		follow(&f, tt.in[:len(tt.in)-1], 100)
 		if f.broken() || f.err() != nil {
@@ -191,7 +191,7 @@ func FuzzFrames(f *testing.F) {
 	testfuzz.Fuzz(f, func(t *testing.T, b []byte, fromClient bool, step uint8) {
 		var whole, pieces frameParser
 		if fromClient {
-			whole.flags, pieces.flags = masked, masked
+			whole.flags, pieces.flags = sentByClient, sentByClient
 		}
 		want := follow(&whole, string(b), len(b)+1)
 		if got := follow(&pieces, string(b), int(step)+1); got != want || pieces != whole {

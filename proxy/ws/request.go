@@ -11,10 +11,11 @@ import (
 const forwardedPort = "X-Forwarded-Port"
 
 // Request is a template of the WebSocket request for an endpoint, kept for connecting the client to another endpoint later. It lacks the
-// Sec-WebSocket-Key and the client's address, so many clients have equal templates. It may contain secrets. Struct fields may only be
-// added, because an upgrade of mqedge passes it to the next process.
+// Sec-WebSocket-Key and the client's address, so many clients have equal templates. It may contain secrets.
+//
+// An upgrade of mqedge passes this struct to the next process, which may have another version. So struct fields may only be added.
 type Request struct {
-	Head, Tail    string // the text before and after the missing fields
+	Head, Tail    string // the text before and after the missing headers
 	Address, Port bool   // whether the client's address and port are sent
 }
 
@@ -29,7 +30,10 @@ func (u *Upgrade) Request() Request {
 // X-Forwarded-Port are set to the client's address and port, if known. The values that the client has sent are removed, because EMQX takes
 // them for the client's address if there is no PROXY header.
 func (u *Upgrade) AppendRequest(dst []byte, key string, client netip.AddrPort) []byte {
-	return u.appendTail(u.addressFields().AppendRequest(u.appendHead(dst), key, client))
+	middle := u.addressFields() // Without Head and Tail, it appends only the headers between them.
+	dst = u.appendHead(dst)
+	dst = middle.AppendRequest(dst, key, client)
+	return u.appendTail(dst)
 }
 
 // AppendRequest is like [Upgrade.AppendRequest].
@@ -45,10 +49,12 @@ func (r Request) AppendRequest(dst []byte, key string, client netip.AddrPort) []
 	return append(dst, r.Tail...)
 }
 
-// addressFields returns a Request with only Address and Port set. Each is false if a configured header replaces that field.
 func (u *Upgrade) addressFields() Request {
-	return Request{Address: !u.edits.Replace(forwarded.For), Port: !u.edits.Replace(forwardedPort)}
+	return Request{Address: !u.isOverridden(forwarded.For), Port: !u.isOverridden(forwardedPort)}
 }
+
+// isOverridden reports whether the configuration replaces or removes a header.
+func (u *Upgrade) isOverridden(name string) bool { return u.edits.Replace(name) }
 
 func (u *Upgrade) appendHead(dst []byte) []byte {
 	dst = append(dst, "GET "+cmp.Or(u.newTarget, u.Target)+" HTTP/1.1\r\n"...)
@@ -58,7 +64,7 @@ func (u *Upgrade) appendHead(dst []byte) []byte {
 
 func (u *Upgrade) appendTail(dst []byte) []byte {
 	for _, f := range u.fields {
-		if !u.edits.Replace(f.name) {
+		if !u.isOverridden(f.name) {
 			dst = appendField(dst, f.name, f.value)
 		}
 	}

@@ -40,7 +40,7 @@ type SavedTerminator struct {
 func (t *Terminator) Save() *SavedTerminator {
 	return &SavedTerminator{
 		Client: t.client.save(), Control: t.control, Head: t.head, Pongs: t.pongs,
-		Left: t.left, CloseCode: t.closeCode, Opcode: t.opcode, Finished: t.finished,
+		Left: t.leftToSend, CloseCode: t.closeCode, Opcode: t.opcode, Finished: t.finished,
 	}
 }
 
@@ -48,7 +48,7 @@ func (t *Terminator) Save() *SavedTerminator {
 func (s *SavedTerminator) Restore() *Terminator {
 	return &Terminator{
 		client: s.Client.restore(), control: s.Control, head: s.Head, pongs: s.Pongs,
-		left: s.Left, closeCode: s.CloseCode, opcode: s.Opcode, finished: s.Finished,
+		leftToSend: s.Left, closeCode: s.CloseCode, opcode: s.Opcode, finished: s.Finished,
 	}
 }
 
@@ -75,8 +75,9 @@ func (f *frameParser) save() SavedFrames {
 }
 
 func (s SavedFrames) restore() frameParser {
+	const lastState = brokenClose
 	f := frameParser{
-		state: min(state(s.State), brokenClose), // A state that this version does not know counts as invalid.
+		state: min(state(s.State), lastState), // A state that this version does not know counts as a broken stream.
 		flags: s.Flags, need: s.Need, keyIndex: s.At, key: s.Key, left: s.Left,
 	}
 	outsideKey := f.need == 0 || int(f.need) > len(f.key)

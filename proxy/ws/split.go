@@ -11,7 +11,7 @@ func Split(b []byte, n int) (first, rest []byte) {
 	left := uint64(n)
 	for start := 0; ; {
 		size, length, key := parseClientHeader(b[start:])
-		payloadStart, final := start+size, b[start]&isFinal
+		payloadStart, final := start+size, b[start]&finalBit
 		switch {
 		case b[start]&0x08 != 0: // a control frame
 			start = payloadStart + int(length)
@@ -23,11 +23,11 @@ func Split(b []byte, n int) (first, rest []byte) {
 			return b[:end:end], b[end:]
 		case left == length: // The cut is between two fragments. Empty frames end the message and begin the next.
 			end := payloadStart + int(length)
-			first = appendClientHeader(b[:end:end], isFinal|opContinuation, 0, key)
+			first = appendClientHeader(b[:end:end], finalBit|opContinuation, 0, key)
 			return first, append(appendClientHeader(nil, opBinary, 0, key), b[end:]...)
 		default: // The cut is inside this frame, which becomes two frames.
 			end := payloadStart + int(left)
-			first = appendClientHeader(b[:start:start], b[start]|isFinal, left, key)
+			first = appendClientHeader(b[:start:start], b[start]|finalBit, left, key)
 			first = append(first, b[payloadStart:end]...)
 			for i := range key { // Rotate the masking key, so that it fits the first byte after the cut.
 				key[i] = b[payloadStart-4+(int(left&3)+i)&3]
@@ -38,8 +38,8 @@ func Split(b []byte, n int) (first, rest []byte) {
 }
 
 const (
-	isFinal  = 0x80 // in the first byte of a frame
-	isMasked = 0x80 // in the second byte
+	finalBit = 0x80 // in the first byte of a frame
+	maskBit  = 0x80 // in the second byte
 )
 
 // parseClientHeader returns the size of the frame header at the start of b, the payload's length, and the masking key.
@@ -58,18 +58,18 @@ func appendClientHeader(dst []byte, first byte, length uint64, key [4]byte) []by
 	dst = append(dst, first)
 	switch {
 	case length < 126:
-		dst = append(dst, isMasked|byte(length))
+		dst = append(dst, maskBit|byte(length))
 	case length < 1<<16:
-		dst = binary.BigEndian.AppendUint16(append(dst, isMasked|126), uint16(length))
+		dst = binary.BigEndian.AppendUint16(append(dst, maskBit|126), uint16(length))
 	default:
-		dst = binary.BigEndian.AppendUint64(append(dst, isMasked|127), length)
+		dst = binary.BigEndian.AppendUint64(append(dst, maskBit|127), length)
 	}
 	return append(dst, key[:]...)
 }
 
 // NextByte returns the first byte of message data in a client's frames, unmasked. ok is false if b has no such data.
 func NextByte(b []byte) (next byte, ok bool) {
-	f := frameParser{flags: masked}
+	f := frameParser{flags: sentByClient}
 	for len(b) > 0 {
 		var payload []byte
 		if payload, b = f.next(b); len(payload) > 0 {

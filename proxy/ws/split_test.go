@@ -24,7 +24,7 @@ func TestAConnectIsSplitFromWhatFollowsHoweverItIsFramed(t *testing.T) {
 		}
 		first, rest := Split(raw, c.Size)
 		rest = append(rest, tt.in[len(raw):]...)
-		f := frameParser{flags: masked}
+		f := frameParser{flags: sentByClient}
 		if got := follow(&f, string(first), 1<<20); got != packet || !f.atBoundary() || f.broken() {
 			t.Errorf("%s: first is %q, %v", name, got, f.err())
 		}

@@ -11,9 +11,9 @@ import (
 const (
 	// maxFixedHeader is the size of a packet's type and the longest encoding of its length (MQTT 5.0 section 2.1.1).
 	maxFixedHeader = 5
-	// maxPongs is how many bytes of pongs may wait for a client. Beyond that the older pongs are dropped, which RFC 6455 section 5.5.3
+	// maxPongBytes limits the pongs that wait for a client. Beyond that the older pongs are dropped, which RFC 6455 section 5.5.3
 	// permits. A client that pings and never reads could otherwise fill the memory.
-	maxPongs = 4 << 10
+	maxPongBytes = 4 << 10
 )
 
 // Terminator converts between a client's MQTT over WebSocket and an endpoint's (broker's) plain MQTT. It removes the frames from what the
@@ -28,9 +28,9 @@ type Terminator struct {
 	client  frameParser
 	control []byte // The payload of the client's current control frame, as far as it has come.
 
-	head  []byte // The beginning of a packet for the client, while its length is incomplete.
-	pongs []byte // The pong frames that wait to be sent.
-	left  uint32 // How many bytes of the current frame to the client are still to come.
+	head       []byte // The beginning of a packet for the client, while its length is incomplete.
+	pongs      []byte // The pong frames that wait to be sent.
+	leftToSend uint32 // How many bytes of the current frame to the client are still to come.
 
 	closeCode uint16 // The code of the close frame that waits to be sent, or 0.
 	opcode    byte   // The opcode of the client's current frame.
@@ -38,22 +38,22 @@ type Terminator struct {
 }
 
 // NewTerminator returns a Terminator that begins at the client's first frame.
-func NewTerminator() *Terminator { return &Terminator{client: frameParser{flags: masked}} }
+func NewTerminator() *Terminator { return &Terminator{client: frameParser{flags: sentByClient}} }
 
 // FromClient appends to dst the MQTT bytes that the client's next bytes carry. Frames and packets may end anywhere in p. FromClient returns
 // the same error as [Terminator.Err]. After a close frame or an invalid frame, the result still has the bytes that preceded that frame.
 func (t *Terminator) FromClient(dst, p []byte) ([]byte, error) {
 	f := &t.client
-	for len(p) > 0 && f.state < closed {
+	for len(p) > 0 && !f.stopped() {
 		switch {
-		case f.state != inPayload:
+		case f.state != inPayload: // Within a frame's header.
 			f.parseHeaderByte(p[0])
 			p = p[1:]
-		case f.left == 0:
+		case f.left == 0: // The previous payload has ended, so a new frame begins.
 			t.opcode = p[0] & opcodeBits
 			f.parseHeaderByte(p[0])
 			p = p[1:]
-		case f.flags&control != 0:
+		case f.flags&inControlFrame != 0:
 			t.control, p = f.appendPayload(t.control, p)
 		default:
 			dst, p = f.appendPayload(dst, p)
@@ -62,7 +62,7 @@ func (t *Terminator) FromClient(dst, p []byte) ([]byte, error) {
 		switch {
 		case f.broken():
 			t.answerInvalidFrame()
-		case frameEnded && f.flags&control != 0:
+		case frameEnded && f.flags&inControlFrame != 0:
 			t.answerControlFrame()
 		}
 	}
@@ -81,15 +81,15 @@ func (t *Terminator) Err() error {
 // FromServer appends to dst the frames for the endpoint's next bytes. It drops those bytes once the client has been sent a close frame.
 func (t *Terminator) FromServer(dst, p []byte) (_ []byte, err error) {
 	for len(p) > 0 && !t.finished {
-		if t.left == 0 {
-			if dst, err = t.beginFrame(dst, p); t.left == 0 {
+		if t.leftToSend == 0 {
+			if dst, err = t.beginFrame(dst, p); t.leftToSend == 0 {
 				return dst, err
 			}
 		}
-		n := min(len(p), int(t.left))
+		n := min(len(p), int(t.leftToSend))
 		dst = append(dst, p[:n]...)
 		p = p[n:]
-		t.left -= uint32(n)
+		t.leftToSend -= uint32(n)
 		dst = t.appendReplies(dst)
 	}
 	return dst, nil
@@ -116,8 +116,8 @@ func (t *Terminator) Finish(final []byte) []byte {
 // Buffered returns how much memory is held. It is 0 for an idle connection.
 func (t *Terminator) Buffered() int { return cap(t.control) + cap(t.head) + cap(t.pongs) }
 
-// beginFrame appends the header of the frame for the packet that begins with t.head and p, and sets t.left. If p ends before the packet's
-// length is known, beginFrame keeps all of p in t.head, and t.left stays 0.
+// beginFrame appends the header of the frame for the packet that begins with t.head and p, and sets t.leftToSend. If p ends before the
+// packet's length is known, beginFrame keeps all of p in t.head, and t.leftToSend stays 0.
 func (t *Terminator) beginFrame(dst, p []byte) ([]byte, error) {
 	var space [maxFixedHeader]byte
 	n := copy(space[:], t.head)
@@ -131,13 +131,13 @@ func (t *Terminator) beginFrame(dst, p []byte) ([]byte, error) {
 		return dst, err
 	}
 	dst = append(appendServerHeader(dst, size), t.head...)
-	t.left = uint32(size - len(t.head))
+	t.leftToSend = uint32(size - len(t.head))
 	t.head = nil
 	return dst, nil
 }
 
 // maySend reports whether a frame of the Terminator's own may be sent to the client now.
-func (t *Terminator) maySend() bool { return t.left == 0 && !t.finished }
+func (t *Terminator) maySend() bool { return t.leftToSend == 0 && !t.finished }
 
 func (t *Terminator) appendReplies(dst []byte) []byte {
 	if !t.maySend() {
@@ -167,7 +167,7 @@ func (t *Terminator) answerControlFrame() {
 	t.control = nil
 	switch t.opcode {
 	case opPing:
-		if len(t.pongs) >= maxPongs {
+		if len(t.pongs) >= maxPongBytes {
 			t.pongs = t.pongs[:0]
 		}
 		t.pongs = appendServerPong(t.pongs, payload)
@@ -182,7 +182,7 @@ func closeCodeFor(payload []byte) uint16 {
 	switch {
 	case len(payload) == 0:
 		return CloseNormal
-	case len(payload) == 1, !mayBeSent(binary.BigEndian.Uint16(payload)):
+	case len(payload) == 1, !isValidCloseCode(binary.BigEndian.Uint16(payload)):
 		return CloseProtocolError
 	case !utf8.Valid(payload[2:]):
 		return CloseInvalidData
@@ -190,8 +190,8 @@ func closeCodeFor(payload []byte) uint16 {
 	return binary.BigEndian.Uint16(payload)
 }
 
-// mayBeSent reports whether a close frame may have a code (RFC 6455 section 7.4, and the IANA registry of close codes). The codes 1004 to
-// 1006 and 1015 are reserved, and those from 3000 belong to libraries and applications.
-func mayBeSent(code uint16) bool {
+// isValidCloseCode reports whether a close frame may carry this code (RFC 6455 section 7.4, and the IANA registry of close codes). The
+// codes 1004 to 1006 and 1015 are reserved, and those from 3000 belong to libraries and applications.
+func isValidCloseCode(code uint16) bool {
 	return 1000 <= code && code <= 1003 || 1007 <= code && code <= 1014 || 3000 <= code && code <= 4999
 }

@@ -102,8 +102,8 @@ func TestAClientThatPingsWithoutReadingGetsTheLatestPongs(t *testing.T) {
 	terminator := NewTerminator()
 	_, err := terminate(terminator, strings.Repeat(mask(frame(0x89, strings.Repeat("x", 125))), 10_000)+mask(frame(0x89, "latest")))
 	must.Succeed(t, err)
-	if held := terminator.Buffered(); held > 2*maxPongs {
-		t.Errorf("the terminator holds %d bytes, want at most %d", held, 2*maxPongs)
+	if held := terminator.Buffered(); held > 2*maxPongBytes {
+		t.Errorf("the terminator holds %d bytes, want at most %d", held, 2*maxPongBytes)
 	}
 	if reply := string(terminator.Reply()); !strings.HasSuffix(reply, frame(0x8a, "latest")) {
 		t.Errorf("the reply of %d bytes does not end with the pong for the latest ping", len(reply))
