@@ -4,9 +4,11 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -64,6 +66,35 @@ func TestTheIdentitySurvivesResumptionReloadsAndUpgrades(t *testing.T) {
 		}
 		return ""
 	})
+}
+
+// A listener with protocol auto switches to the reloaded settings at the first request, which may come long after the handshake.
+func TestANewIdentityClosesAnHTTPConnectionThatHadSentNoRequestYet(t *testing.T) {
+	t.Parallel()
+	pki, application := newAuthority(t), startApplication(t, "app")
+	config := func(identity string) string {
+		return fmt.Sprintf(`
+listeners:
+  any:
+    bind: 127.0.0.1:0
+    protocol: auto
+    routes: [{protocol: http, upstream: app}]
+    tls: {certificates: [%s], client_auth: require, client_ca_file: %q, identity: %s}
+upstreams:
+  app: {endpoints: %s}
+`, pki.server().yaml(), pki.file(), identity, endpoints(application))
+	}
+	e := start(t, config("cn"))
+	conn := dialTLS(t, e.addr("any"), pki.trusting(pki.issue("meter", ca.Leaf{CommonName: "meter", Client: true})))
+	defer conn.Close()
+	e.reload(config("sha256"))
+
+	must.Value(io.WriteString(conn, "GET / HTTP/1.1\r\nHost: app\r\n\r\n"))(t)
+	conn.SetReadDeadline(time.Now().Add(patience()))
+	received, err := io.ReadAll(conn)
+	if err != nil || !strings.HasPrefix(string(received), "HTTP/1.1 200") {
+		t.Fatalf("want a response and then a close, got %q and %v", received, err)
+	}
 }
 
 func TestAClientThatClaimsAnotherNameIsRefused(t *testing.T) {

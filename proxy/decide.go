@@ -123,7 +123,7 @@ func (s *setup) keepPeerInfo() peerInfo {
 		s.setClient(&client)
 	}
 	s.peer.Detach()
-	return peerInfo{s.peer, s.client.extra, s.settings.handshakeRules()}
+	return peerInfo{s.peer, s.client.extra, s.handshakeRules}
 }
 
 // decideRequest gets the access decision for one HTTP request or gRPC call. If a load balancer has sent the client's address, the

@@ -30,7 +30,6 @@ func (grpcHandler) serve(s *setup) error {
 	if s.closeRequested() {
 		return closingRefusal()
 	}
-	rulesAtHandshake := s.settings.handshakeRules() // renewSettings may change these client certificate settings.
 	s.renewSettings()
 	l := s.listener
 	// If the route can differ from call to call, for example because it matches on the path, only the gate can decide. Otherwise one decision
@@ -49,7 +48,6 @@ func (grpcHandler) serve(s *setup) error {
 	}
 	s.stream.tcp.SetOptions(s.settings.CallerTCP)
 	gate := &callGate{conn: s.conn, peerInfo: s.keepPeerInfo(), upstream: upstream, routedPerCall: perCall}
-	gate.handshakeRules = rulesAtHandshake
 	client := s.stream.conn
 	addToUpstream := func(done func(relay.Result)) (relay.Pair, error) { return upstream.Add(client, gate, &l.bytes, done) }
 	return s.serve(func() (relay.Pair, error) {

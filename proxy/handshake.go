@@ -18,6 +18,7 @@ import (
 // handshake performs the TLS handshake, if the listener has TLS. Afterwards s.stream.conn is the TLS connection.
 func (s *setup) handshake() error {
 	settings, stream, p := s.settings, s.stream.tcp, s.client.protocol()
+	s.handshakeRules = settings.handshakeRules()
 	// An HTTP connection that upgrades to MQTT over WebSocket is set up a second time, and has had its handshake.
 	if settings.TLS == nil || s.upgradedFromHTTP || p.name == Auto && beginsWithoutTLS(s) {
 		return nil

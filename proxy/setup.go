@@ -42,7 +42,8 @@ type setup struct {
 	moveObstacle  takeover.Reason // What rules out a live move to another endpoint.
 	routedByShare bool            // The client meets the conditions of a route for a percentage of clients.
 
-	reclaimed slotSet // The slots freed for this connection by closing a slow client.
+	reclaimed      slotSet        // The slots freed for this connection by closing a slow client.
+	handshakeRules handshakeRules // Kept apart from settings, which renewSettings may replace after the handshake.
 
 	upgradedFromHTTP bool // The connection was admitted earlier, and has carried HTTP requests before this setup.
 	headerRead       bool // The PROXY header has been read, if the connection has one.
