@@ -79,8 +79,8 @@ func (o CheckOptions) withDefaults() CheckOptions {
 // results are discarded. Only one Check may run at a time.
 func (p *Pool) Check(ctx context.Context, o CheckOptions) {
 	c := &checker{CheckOptions: o.withDefaults(), slots: make(chan struct{}, maxProbes)}
-	p.checkRunning.Store(true)
-	defer p.checkRunning.Store(false)
+	p.activeCheckRunning.Store(true)
+	defer p.activeCheckRunning.Store(false)
 	watched := make(map[*endpointState]context.CancelFunc)
 	var watchers sync.WaitGroup
 	for ctx.Err() == nil {
@@ -226,10 +226,10 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 	if recovered || portIsClosed {
 		e.forgetFailedLogins()
 	}
-	retryAt := e.retryAt.Load()
-	ejectedAsUnreachable := retryAt != notEjected && e.wasUnreachable()
+	nextProbeAt := e.nextProbeAt.Load()
+	ejectedAsUnreachable := nextProbeAt != notEjected && e.wasUnreachable()
 	if ejectedAsUnreachable && e.check.passedInARow == rise {
-		e.retryAt.CompareAndSwap(retryAt, min(retryAt, int64(e.pool.now())))
+		e.nextProbeAt.CompareAndSwap(nextProbeAt, min(nextProbeAt, int64(e.pool.now())))
 		e.pool.wakeVerify()
 	}
 	changed := e.publishCheckStatus(before)

@@ -45,8 +45,8 @@ var probeCount = regexp.MustCompile(` \(\d+ of \d+\)$`)
 // cause returns the reason without that suffix. It is derived from the reason, because an upgrade passes on only the reason.
 func (c CheckState) cause() string { return probeCount.ReplaceAllString(c.reason, "") }
 
-// After returns the state after one more probe, whose result is err. rise and fall are as in [CheckOptions]. A [Draining] is the endpoint's
-// own statement, so it applies at once.
+// After returns the state after one more probe, whose result is err. rise and fall are as in [CheckOptions]. A [Draining] error
+// applies at once, because the endpoint itself has reported it.
 func (c CheckState) After(err error, rise, fall int) CheckState {
 	if IsInconclusive(err) {
 		return c

@@ -5,29 +5,28 @@ import "time"
 // minFailuresToReport is how many connection attempts in a row must fail before [Contact] reports an error for an endpoint that has worked.
 const minFailuresToReport = 3
 
-// Contact is an endpoint's reachability, as shown to operators. It has no effect on health or on load balancing. The zero value describes a
-// working endpoint with an active health check.
+// Contact is an endpoint's reachability, as shown to operators. It has no effect on health or on load balancing.
 type Contact struct {
 	NeverReached bool // It has not accepted a connection or passed a probe yet.
 	Unchecked    bool // It has no active check, so nothing notices a change while it gets no clients.
 
-	// PassedAgo is how long ago the latest probe of the active check began, if that probe succeeded. Otherwise it is 0.
+	// PassedAgo is the age of the active check's latest probe, counted from its start. It is 0 if that probe failed, or none has run.
 	PassedAgo time.Duration
 
 	// ConnectError says why the latest attempts to connect have failed. A success clears it. For an endpoint that has worked before, it is
 	// set only after three failures in a row.
 	ConnectError string
 	FailingSince time.Time // The time of the first of these attempts.
-	ProbeError   string    // The latest error since FailingSince from [Pool.Revisit], which probes endpoints that have a ConnectError.
+	ProbeError   string    // While there is a ConnectError, [Pool.Revisit] probes the endpoint. This is the latest probe's error.
 }
 
 // connectFailures is a series of failed attempts to connect. Its times are on the clock of [Pool.now]. A success ends the series without
 // taking a lock, just by changing the endpoint's workedAt.
 type connectFailures struct {
-	count             int
-	firstAt           time.Duration
-	cause             string // why the latest attempt failed
-	workedAtWhenBegun int64
+	count         int
+	firstAt       time.Duration
+	cause         string // why the latest attempt failed
+	priorWorkedAt int64  // the endpoint's workedAt at the first failure
 
 	probeError string        // as in [Contact]
 	probeAt    time.Duration // when Revisit may probe the endpoint again
@@ -38,14 +37,14 @@ func (e *endpointState) noteConnectFailure(err error) {
 	defer e.mu.Unlock()
 	now := e.pool.now()
 	if e.currentFailures().count == 0 {
-		e.connectFailures = connectFailures{firstAt: now, workedAtWhenBegun: e.workedAt.Load()}
+		e.connectFailures = connectFailures{firstAt: now, priorWorkedAt: e.workedAt.Load()}
 	}
 	e.connectFailures.count++
 	e.connectFailures.cause = describeOutcome(ConnectFailed, err)
 	e.pool.wakeRevisit()
 }
 
-// noteReached records a successful probe that must not affect the endpoint's health: one of [Pool.Reach] at startup, or of [Pool.Revisit].
+// noteReached records a successful probe that must not affect the endpoint's health.
 func (e *endpointState) noteReached() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -55,7 +54,7 @@ func (e *endpointState) noteReached() {
 
 // currentFailures returns the attempts that have failed since the endpoint last worked. e.mu is held.
 func (e *endpointState) currentFailures() connectFailures {
-	if e.connectFailures.workedAtWhenBegun != e.workedAt.Load() {
+	if e.connectFailures.priorWorkedAt != e.workedAt.Load() {
 		return connectFailures{}
 	}
 	return e.connectFailures
@@ -64,7 +63,7 @@ func (e *endpointState) currentFailures() connectFailures {
 // contact describes the endpoint for the status. e.mu is held.
 func (e *endpointState) contact(now time.Duration) Contact {
 	reached := e.reached || e.hasWorked() || e.otherPort.acceptedAt.Load() != 0 // Any port counts, such as the WebSocket port.
-	c := Contact{NeverReached: !reached, Unchecked: !e.pool.checkRunning.Load()}
+	c := Contact{NeverReached: !reached, Unchecked: !e.pool.activeCheckRunning.Load()}
 	if passed := e.check.began != 0 && e.check.passedInARow > 0; passed {
 		c.PassedAgo = now - e.check.began
 	}

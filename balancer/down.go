@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Takes reports whether the pool can take a new client without using a last resort. That needs an endpoint that is healthy, and not
-// drained, terminating, full, withheld by [Pool.Exclude] or doubted by discovery ([Endpoint].Impaired).
-func (p *Pool) Takes() bool { return p.current.Load().takesClients() }
+// Takes reports whether the pool has an endpoint that is fit for a new client: healthy, and not drained, terminating, full, withheld by
+// [Pool.Exclude] or doubted by discovery ([Endpoint].Impaired).
+func (p *Pool) Takes() bool { return p.current.Load().anyMemberTakesClients() }
 
-func (s *snapshot) takesClients() bool {
+func (s *snapshot) anyMemberTakesClients() bool {
 	for _, m := range s.members {
 		if m.takesClients() {
 			return true
@@ -22,8 +22,8 @@ func (s *snapshot) takesClients() bool {
 // their clients, as the setting on_down asks. So Down omits an endpoint that may have recovered, which is the case if either holds:
 //
 //   - Its latest probe succeeded.
-//   - Its latest probe began before the first of the working endpoints came up. All endpoints may have recovered together, and this one
-//     may not have been probed since.
+//   - Its latest probe is stale: all endpoints that now take clients came up after it began. After a total outage, this endpoint may
+//     have recovered with them.
 //
 // If no endpoint works, Down lists the failing ones although their clients have nowhere to go. [Pool.Takes] detects that case.
 func (p *Pool) Down() []string {
@@ -46,17 +46,19 @@ func (p *Pool) Down() []string {
 	return down
 }
 
-func (m *member) takesClients() bool { return m.hasShare() && !m.state.full(m.state.active.Load()) }
+func (m *member) takesClients() bool { return m.eligible() && !m.state.full(m.state.active.Load()) }
 
-// hasShare reports whether the endpoint is meant to get its share of new clients, even if it is full at the moment.
-func (m *member) hasShare() bool { return m.inService() && m.exclusionReason == "" && m.Impaired == "" }
+// eligible is like takesClients, but ignores whether the endpoint is full.
+func (m *member) eligible() bool { return m.inService() && m.exclusionReason == "" && m.Impaired == "" }
 
-func (m *member) inService() bool { return !m.draining && !m.Terminating && !m.state.unhealthy() }
+func (m *member) inService() bool {
+	return !m.manuallyDrained && !m.Terminating && !m.state.unhealthy()
+}
 
-// outOnPurpose reports whether the endpoint is drained by a command, its pod is terminating, or it has told its active check that it wants
-// no new connections. status is the result of that check.
-func (m *member) outOnPurpose(status checkStatus) bool {
-	return m.draining || m.Terminating || status == leaving
+// drainedOrLeaving reports whether an operator has drained the endpoint, its pod is terminating, or it has answered its active check with
+// [Draining]. status is the result of that check.
+func (m *member) drainedOrLeaving(status checkStatus) bool {
+	return m.manuallyDrained || m.Terminating || status == leaving
 }
 
 // earliestUpAt returns when the first of the endpoints that take clients came up, on the clock of [Pool.now], or 0 if none takes clients.
@@ -64,7 +66,7 @@ func (s *snapshot) earliestUpAt() time.Duration {
 	const never = time.Duration(math.MaxInt64)
 	since := never
 	for _, m := range s.members {
-		m.state.mu.Lock()
+		m.state.mu.Lock() // The health and upAt change together.
 		if m.takesClients() {
 			since = min(since, time.Duration(m.state.upAt.Load()))
 		}

@@ -66,8 +66,7 @@ type Options struct {
 
 	SlowStart SlowStart
 
-	// Trials changes how an endpoint returns after it was ejected for refusing connections. A successful probe then does not restore it, but
-	// only lets the caller test it with [Pool.TakeTrial].
+	// Trials makes the caller's own test, instead of a probe, restore an endpoint that was ejected for refusals; see [Pool.TakeTrial].
 	Trials bool
 
 	// OnChange is called when an endpoint is taken out of use because of its health, or is restored; a drain alone does not call it. It is

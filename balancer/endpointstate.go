@@ -5,29 +5,30 @@ import (
 	"sync/atomic"
 )
 
-const notEjected = 0 // for endpointState.retryAt
+const notEjected = 0 // for endpointState.nextProbeAt
 
 // endpointState is the mutable state of an endpoint. It survives updates of the pool, and lives until its last lease is done. Pick reads
 // only its atomics.
 //
-// An endpoint can be down in two ways. Failed connections, refused clients or failed probes eject it, and [Pool.Verify] then probes it
-// until it works. Or it fails the periodic health check of [Pool.Check].
+// An endpoint can be down in two ways:
+//   - It is ejected after connections or probes have failed. [Pool.Verify] then probes it until it works.
+//   - It fails the periodic "active check" of [Pool.Check].
 //
-// Fields that end in At or Until, and backoff, are times on the clock of [Pool.now]. 0 means that there is no such time.
+// Fields that end in At or Until are times on the clock of [Pool.now]. 0 means that there is no such time.
 type endpointState struct {
-	active          atomic.Int64 // connections, reserved ones included
-	limit           atomic.Int64 // the maximum of active; 0 means no limit
-	retryAt         atomic.Int64 // when Verify next probes the ejected endpoint, or notEjected
-	slowStartUntil  atomic.Int64
-	slowStartBucket atomic.Int64  // the token bucket of the slow start; see [SlowStart.next]
-	backoff         atomic.Int64  // until when retries avoid the endpoint after a failure; the lowest bit is refusedFlag
-	checkStatus     atomic.Uint32 // copy of check.status for picks
+	active         atomic.Int64 // connections, reserved ones included
+	limit          atomic.Int64 // the maximum of active; 0 means no limit
+	nextProbeAt    atomic.Int64 // Verify's next probe; any value but notEjected marks the endpoint as ejected
+	slowStartUntil atomic.Int64
+	bucketFullAt   atomic.Int64  // the token bucket of the slow start; see [SlowStart.next]
+	backoffUntil   atomic.Int64  // until when clients' retries avoid the endpoint; also holds a flag, see backoff.go
+	checkStatus    atomic.Uint32 // copy of check.status for picks
 
 	silentUntil atomic.Int64 // until when picks avoid the endpoint, because it has not answered a SYN
 
 	actualCheckInterval atomic.Int64 // set only while the probes of Check fall behind schedule
 
-	signedTranslationAt atomic.Int64 // a cached [Translation] with its time; see [Lease.SetTranslation]
+	translationCache atomic.Int64 // whether it accepts MQTT 3 clients translated to MQTT 5; see [Lease.SetTranslation]
 
 	connects           atomic.Uint64
 	failures           atomic.Uint64
@@ -41,13 +42,13 @@ type endpointState struct {
 	medianResponse     atomic.Int64  // the median of responseTimes; 0 while there are too few
 	answeredAt         atomic.Int64  // the latest response to a client
 	loginAcceptedAt    atomic.Int64  // the latest accepted MQTT login, of a client or a check
-	clientLoginBeganAt atomic.Int64  // the latest accepted login of a client
+	clientLoginBeganAt atomic.Int64  // when the latest accepted CONNECT of a client was sent
 	restoredAt         atomic.Int64  // when a probe last ended an ejection for refusing clients
-	passedAt           atomic.Int64  // the latest successful probe of Verify
+	verifyPassedAt     atomic.Int64
 
 	outages        outages
 	refusals       refusals
-	loginOverdueAt atomic.Int64 // the latest [Lease.LoginOverdue]; a timely response or an outage clears it
+	loginOverdueAt atomic.Int64 // the latest [Lease.LoginOverdue]; an acceptable response time or an outage clears it
 
 	ownPort, otherPort portState    // the port in addr, and a second port of that host, such as its WebSocket port
 	reachAt            atomic.Int64 // the earliest next probe of [Pool.Reach], which looks for a working endpoint at startup
@@ -64,7 +65,7 @@ type endpointState struct {
 
 	workedBeforeUpgrade, failedBeforeUpgrade atomic.Bool
 
-	mu sync.Mutex // guards the fields below, checkStatus, and every change of retryAt except to an earlier time
+	mu sync.Mutex // guards the fields below, checkStatus, and every change of nextProbeAt except to an earlier time
 	passiveHealth
 	check  CheckState
 	downAt int64 // when it went down; 0 while it is up
@@ -77,7 +78,7 @@ type endpointState struct {
 // unrestricted reports whether the endpoint is healthy, not in slow start, and not avoided after a failure or an unanswered SYN. It is the
 // fast path of most picks.
 func (e *endpointState) unrestricted() bool {
-	return e.retryAt.Load()|e.slowStartUntil.Load()|e.backoff.Load()|e.silentUntil.Load()|int64(e.checkStatus.Load()) == 0
+	return e.nextProbeAt.Load()|e.slowStartUntil.Load()|e.backoffUntil.Load()|e.silentUntil.Load()|int64(e.checkStatus.Load()) == 0
 }
 
 // noteUpOrDown records the time if the endpoint has just gone down or come up again. e.mu is held.
@@ -102,7 +103,7 @@ func (e *endpointState) noteJoined() {
 	e.endOutage()
 }
 
-func (e *endpointState) ejected() bool { return e.retryAt.Load() != notEjected }
+func (e *endpointState) ejected() bool { return e.nextProbeAt.Load() != notEjected }
 
 // checkResult returns the status of the active check. It needs no lock.
 func (e *endpointState) checkResult() checkStatus { return checkStatus(e.checkStatus.Load()) }
@@ -115,7 +116,7 @@ func (e *endpointState) up() bool {
 // notifyOutOfUse calls [Options].OnChange for an endpoint that has become unhealthy. No lock may be held.
 func (e *endpointState) notifyOutOfUse(reason string) {
 	c := e.newChange(reason)
-	c.Leaving = e.up() && e.checkResult() == leaving
+	c.Leaving = e.up() && e.checkResult() == leaving // It works, but asks for no new connections.
 	e.pool.notify([]Change{c})
 }
 
@@ -129,11 +130,11 @@ func (e *endpointState) newChange(reason string) Change {
 	l, m := e.labelOrNone(), e.pool.current.Load().member(e.id)
 	return Change{
 		Upstream: e.pool.name, Address: e.addr, Name: l.name, Node: l.node, Reason: reason,
-		Drained: m != nil && (m.draining || m.Terminating),
+		Drained: m != nil && (m.manuallyDrained || m.Terminating),
 	}
 }
 
-// unhealthy reports whether the endpoint is ejected, fails its check, or has told the check that it is draining.
+// unhealthy reports whether the endpoint is ejected, fails its check, or is leaving.
 func (e *endpointState) unhealthy() bool {
 	return e.ejected() || e.checkResult() != passing
 }

@@ -39,20 +39,20 @@ func (p *Pool) Exclude(owner string, e Exclusion) {
 	} else {
 		p.exclusions[owner] = e
 	}
-	before := p.excluded
-	after := p.firmestExclusions(p.current.Load().members)
+	before := p.exclusionByAddr
+	after := p.applyExclusions(p.current.Load().members)
 	var changes []Change
 	if !maps.Equal(before, after) {
-		p.excluded = after
+		p.exclusionByAddr = after
 		changes = republish(p, before, after)
 	}
 	p.mu.Unlock()
 	p.notify(changes)
 }
 
-// firmestExclusions returns the firmest exclusion of each excluded member, by address. In a tie, the owner whose name sorts first wins.
+// applyExclusions returns the firmest exclusion of each excluded member, by address. In a tie, the owner whose name sorts first wins.
 // p.mu is held.
-func (p *Pool) firmestExclusions(members []member) map[string]appliedExclusion {
+func (p *Pool) applyExclusions(members []member) map[string]appliedExclusion {
 	all := make(map[string]appliedExclusion)
 	for _, owner := range slices.Sorted(maps.Keys(p.exclusions)) {
 		e := p.exclusions[owner]

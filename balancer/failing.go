@@ -39,4 +39,4 @@ func (p *Pool) Failing() bool {
 // Failures receives a value when [Pool.Failing] may have become true. Only one goroutine may receive from it.
 func (p *Pool) Failures() <-chan struct{} { return p.failures }
 
-func (p *Pool) signalMayBeFailing() { beat.Wake(p.failures) }
+func (p *Pool) wakeFailureWatcher() { beat.Wake(p.failures) }

@@ -3,11 +3,11 @@ package balancer
 // ranking is a picker that has a fixed order of preference among the endpoints for each client, as the policies [First] and [Hash] do.
 // [Lease.Misplaced] uses it to find out whether a connected client would get another endpoint now.
 type ranking interface {
-	// first returns the first available candidate, or nil, and reserves nothing. If bounded is true, Hash skips overloaded candidates.
-	first(q *query, bounded bool) *endpointState
+	// first returns the first available candidate, or nil, and reserves nothing. Only Hash uses skipOverloaded.
+	first(q *query, skipOverloaded bool) *endpointState
 }
 
-const ignoringLoad = false // for the argument bounded
+const dontSkipOverloaded = false
 
 // inOrder is the picker of [First].
 type inOrder []candidate

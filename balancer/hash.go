@@ -84,11 +84,11 @@ func (r *rendezvous) pick(q query) *endpointState {
 	if q.Key == 0 {
 		return r.keyless.pick(q)
 	}
-	bounded := !q.snapshot.Strict
+	skipOverloaded := !q.snapshot.Strict
 	for {
-		e := r.first(&q, bounded)
+		e := r.first(&q, skipOverloaded)
 		if e == nil {
-			e = r.first(&q, ignoringLoad)
+			e = r.first(&q, dontSkipOverloaded)
 		}
 		if e == nil {
 			return nil
@@ -99,12 +99,12 @@ func (r *rendezvous) pick(q query) *endpointState {
 	}
 }
 
-// first returns the first candidate in the key's order that is available and, if bounded, not overloaded. To save time, it checks that
-// only for a candidate whose hash is the highest of its group so far.
-func (r *rendezvous) first(q *query, bounded bool) *endpointState {
+// first returns the first candidate in the key's order that is available and, with skipOverloaded, not overloaded. To save time, it checks
+// that only for a candidate whose hash is the highest of its group so far.
+func (r *rendezvous) first(q *query, skipOverloaded bool) *endpointState {
 	var best *endpointState
-	var bestScore float64 // The lowest score wins.
-	var share float64     // Caches fairShare for overloaded.
+	var bestScore float64      // The lowest score wins.
+	var sharePerWeight float64 // r.overloaded fills this in when needed.
 	for _, g := range r.groups {
 		var winner *endpointState
 		var highest uint64
@@ -118,7 +118,7 @@ func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 			if !q.available(e, active) {
 				continue
 			}
-			if bounded && r.overloaded(q, &share, g.weight, active+1) {
+			if skipOverloaded && r.overloaded(q, &sharePerWeight, g.weight, active+1) {
 				continue
 			}
 			winner = e
@@ -136,24 +136,25 @@ func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 	return best
 }
 
-// deviations keeps mere chance from making an endpoint count as overloaded. The margin above a fair share of n connections is at least this
-// many standard deviations (√n each). Chance exceeds 4 deviations only once in 30,000 times.
+// An endpoint may exceed its fair share of n connections by at least this many standard deviations (√n each) before it counts as
+// overloaded. Chance exceeds 4 deviations only once in 30,000 times.
 const deviations = 4
 
-// overloaded reports whether that many connections are more than BalanceFactor allows a candidate of this weight. *share caches the result
-// of fairShare, and is 0 until that is needed.
-func (r *rendezvous) overloaded(q *query, share *float64, weight float64, connections int64) bool {
+// overloaded reports whether that many connections are more than BalanceFactor allows a candidate of this weight. *sharePerWeight caches
+// the result of fairShare, or is 0.
+func (r *rendezvous) overloaded(q *query, sharePerWeight *float64, weight float64, connections int64) bool {
 	excess := q.snapshot.BalanceFactor - 1
-	// The usual margin, excess·n, is below 4√n for a small n. This minimum is where the two meet: 64 connections with a factor of 1.25.
-	margin := deviations * deviations / excess
-	if float64(connections) <= margin {
+	// The usual margin is excess·n. For n below (4/excess)², that is less than 4√n, so the margin stays at its value for that n.
+	// With a factor of 1.25, this minimum margin is 64 connections.
+	minMargin := deviations * deviations / excess
+	if float64(connections) <= minMargin { // A shortcut that avoids fairShare.
 		return false
 	}
-	if *share == 0 {
-		*share = r.fairShare(q)
+	if *sharePerWeight == 0 {
+		*sharePerWeight = r.fairShare(q)
 	}
-	fair := *share * weight
-	return float64(connections) > fair+max(margin, fair*excess)
+	fair := *sharePerWeight * weight
+	return float64(connections) > fair+max(minMargin, fair*excess)
 }
 
 // fairShare returns the average number of connections per unit of weight. It omits candidates that are full, unhealthy or in slow start,
@@ -167,7 +168,7 @@ func (r *rendezvous) fairShare(q *query) float64 {
 			if e.full(active) {
 				continue
 			}
-			if !e.unrestricted() && !q.takesFullShare(e) {
+			if !e.unrestricted() && !q.takesFullShare(e) { // The first test is just a fast path.
 				continue
 			}
 			connections += active

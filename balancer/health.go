@@ -11,13 +11,15 @@ import (
 type passiveHealth struct {
 	recentFailures    []failure // while the endpoint is ejected, the failures that ejected it
 	lastOutcome       Outcome   // the kind of the latest failure
-	cause             string    // why the latest connection failed, in words
+	cause             string    // the latest failure, in words
 	lastWasUnanswered bool      // the latest failure was a close without a response
 	failedProbes      int       // probes of Verify that failed in a row
-	probeError        string    // why the latest probe failed, if the endpoint is ejected
-	responseTimes     responseTimes
-	overdue           overdueLogins
-	busy              busyPeriod
+	probeError        string    // why the latest probe during the ejection failed
+
+	// Statistics about logins (CONNECT to CONNACK) and other responses.
+	responseTimes    responseTimes
+	overdueForStatus overdueLogins
+	busy             busyPeriod
 }
 
 // failure is a failed connection that counts towards an endpoint's MaxFails.
@@ -67,8 +69,8 @@ func (p *passiveHealth) add(f failure, s *snapshot) {
 	p.recentFailures = p.recentFailures[beyondThreshold:]
 }
 
-// forgetRefusals is called when the endpoint serves a client: then the clients that it refused were probably at fault.
-func (p *passiveHealth) forgetRefusals() {
+// dropRefusalFailures is called when the endpoint serves a client: then the clients that it refused were probably at fault.
+func (p *passiveHealth) dropRefusalFailures() {
 	p.recentFailures = slices.DeleteFunc(p.recentFailures, failure.isRefusal)
 }
 
@@ -76,7 +78,7 @@ func (p *passiveHealth) forgetRefusals() {
 func (e *endpointState) fail(f failure, o Outcome, err error) {
 	e.failures.Add(1)
 	e.failedAt.Store(timestamp(e.pool.now()))
-	e.pool.signalMayBeFailing()
+	e.pool.wakeFailureWatcher()
 	e.beginBackoff(o)
 	if o == ConnectFailed {
 		e.noteConnectFailure(err)
@@ -94,7 +96,7 @@ func (e *endpointState) countAndEject(f failure, o Outcome, err error) (reason s
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.pool.current.Load() // Load under the lock: stale options could eject an endpoint that an update has just restored.
-	if !s.countsFailuresOf(e) {
+	if !s.passiveHealthAppliesTo(e) {
 		return "", false
 	}
 	e.lastOutcome = o
@@ -120,34 +122,34 @@ func (e *endpointState) countAndEject(f failure, o Outcome, err error) (reason s
 // eject takes the endpoint out of use until Verify or a connection finds that it works. e.mu is held.
 func (e *endpointState) eject(now, failTimeout time.Duration) {
 	e.probeError = ""
-	e.trialDue.Store(false)
-	e.check.passedInARow = 0 // Only checks that pass after the ejection may shorten it.
+	e.trialDue.Store(false)  // See [Pool.TakeTrial].
+	e.check.passedInARow = 0 // Passes of the active check can make Verify probe early. Earlier passes must not count.
 	e.slowStartUntil.Store(0)
-	e.backoff.Store(0)
+	e.backoffUntil.Store(0)
 	e.ejections.Add(1)
-	e.retryAt.Store(int64(now + failTimeout)) // This marks the endpoint as ejected.
+	e.nextProbeAt.Store(int64(now + failTimeout)) // This marks the endpoint as ejected.
 	e.noteUpOrDown()
 	e.pool.wakeVerify()
 }
 
-// proof is evidence that an endpoint works.
-type proof uint8
+// proofOfHealth is a kind of success.
+type proofOfHealth uint8
 
 const (
-	acceptedConnection proof = iota
-	passedProbe              // A probe does not test all that a client does.
+	acceptedConnection proofOfHealth = iota
+	passedProbe                      // A probe does not test all that a client does.
 	servedClient
 )
 
-// restore ends an ejection if the proof is sufficient, and calls OnChange if the endpoint is then in use. Ejections are numbered, so that
-// an old connection or probe cannot end a newer ejection.
-func (e *endpointState) restore(ejectionNumber uint32, p proof, reason string) {
+// restore ends an ejection if the proof is sufficient, and passes reason to OnChange if the endpoint is then in use. Ejections are
+// numbered, so that an old connection or probe cannot end a newer ejection.
+func (e *endpointState) restore(ejectionNumber uint32, p proofOfHealth, reason string) {
 	allWereOut := e.pool.current.Load().allUnhealthy()
 	if !e.endEjectionIfProven(ejectionNumber, p) {
 		return
 	}
 	if allWereOut {
-		e.pool.probeEjectedNow() // the others may work again too
+		e.pool.makeAllProbesDue() // the others may work again too
 	}
 	if !e.unhealthy() {
 		e.pool.notify([]Change{e.restoredChange(reason)})
@@ -157,7 +159,7 @@ func (e *endpointState) restore(ejectionNumber uint32, p proof, reason string) {
 // endEjectionIfProven is the part of restore that needs the lock, and reports whether the ejection has ended. An accepted connection is
 // sufficient only if the endpoint was ejected as unreachable. If it had refused clients and has only passed a probe, its next failure
 // ejects it again.
-func (e *endpointState) endEjectionIfProven(ejectionNumber uint32, p proof) bool {
+func (e *endpointState) endEjectionIfProven(ejectionNumber uint32, p proofOfHealth) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	sameEjection := e.ejected() && e.ejections.Load() == ejectionNumber
@@ -168,13 +170,13 @@ func (e *endpointState) endEjectionIfProven(ejectionNumber uint32, p proof) bool
 	if needsMoreThanConnect && p == acceptedConnection {
 		return false
 	}
-	// A restarted node starts without the penalty for its refused logins; see [refusals].
+	// An endpoint that merely refused clients, and failed no probe, has probably kept running. Its failed logins then still count.
 	mayHaveRestarted := !e.ejectedForRefusals() || e.probeError != ""
 	if mayHaveRestarted {
 		e.forgetFailedLogins()
 	}
-	e.startSlowly() // before retryAt is cleared, so that no pick bypasses the slow start
-	e.retryAt.Store(notEjected)
+	e.startSlowly() // before nextProbeAt is cleared, so that no pick bypasses the slow start
+	e.nextProbeAt.Store(notEjected)
 	e.noteUpOrDown()
 	e.failedProbes = 0
 	if needsMoreThanConnect && p == passedProbe {
@@ -194,14 +196,14 @@ func (e *endpointState) keepAllButOneFailure() {
 	}
 }
 
-// endEjectionWithoutProof also ends a backoff. It reports whether the endpoint was ejected.
-func (e *endpointState) endEjectionWithoutProof() bool {
+// cancelEjection is called when the pool no longer allows ejections. It reports whether the endpoint was ejected.
+func (e *endpointState) cancelEjection() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.backoff.Store(0)
+	e.backoffUntil.Store(0)
 	wasEjected := e.ejected()
 	if wasEjected {
-		e.retryAt.Store(notEjected)
+		e.nextProbeAt.Store(notEjected)
 		e.noteUpOrDown()
 		e.recentFailures = nil
 		e.failedProbes = 0
@@ -213,10 +215,10 @@ func (e *endpointState) endEjectionWithoutProof() bool {
 func (e *endpointState) resetHealth() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.retryAt.Store(notEjected)
+	e.nextProbeAt.Store(notEjected)
 	e.checkStatus.Store(uint32(passing))
 	e.slowStartUntil.Store(0)
-	e.backoff.Store(0)
+	e.backoffUntil.Store(0)
 	e.silentUntil.Store(0)
 	e.probeRequested.Store(false)
 	e.forgetFailedLogins()
@@ -234,8 +236,8 @@ func (e *endpointState) resetHealth() {
 	e.reached = false
 }
 
-// countsFailuresOf reports whether passive health applies to the endpoint: it is turned on, and the endpoint is in the pool.
-func (s *snapshot) countsFailuresOf(e *endpointState) bool {
+// passiveHealthAppliesTo reports whether passive health is turned on, and the endpoint is in the pool.
+func (s *snapshot) passiveHealthAppliesTo(e *endpointState) bool {
 	return s.MaxFails > 0 && e.present.Load()
 }
 

@@ -41,7 +41,7 @@ func (e *endpointState) recordProbe(err error) {
 		e.noteWorked(time.Duration(now))
 	} else {
 		e.failedAt.Store(now)
-		e.pool.signalMayBeFailing()
+		e.pool.wakeFailureWatcher()
 	}
 }
 
@@ -94,7 +94,7 @@ func (e *endpointState) confirmDown(cause string) (reason string, out bool) {
 	if indispensable {
 		return "", false
 	}
-	if e.pool.checkRunning.Load() {
+	if e.pool.activeCheckRunning.Load() {
 		e.check = CheckState{status: failing, failedInARow: e.check.failedInARow + 1, reason: "check failed: " + cause}
 		e.checkStatus.Store(uint32(failing))
 		e.noteUpOrDown()

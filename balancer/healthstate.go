@@ -53,11 +53,11 @@ func (e *endpointState) healthState(now time.Duration) HealthState {
 	h.Failing = e.check.status == failing
 	h.Leaving = e.check.status == leaving
 	h.Check = e.check.reason
-	if retryAt := time.Duration(e.retryAt.Load()); retryAt != notEjected {
+	if nextProbeAt := time.Duration(e.nextProbeAt.Load()); nextProbeAt != notEjected {
 		h.Ejected = true
 		h.Unreachable = e.wasUnreachable()
 		h.Cause = e.cause
-		h.RetryIn = max(retryAt-now, 0)
+		h.RetryIn = max(nextProbeAt-now, 0)
 	}
 	if e.downAt != 0 {
 		h.DownFor = max(now-time.Duration(e.downAt), 0)
@@ -95,7 +95,7 @@ func (p *Pool) Adopt(states []HealthState, checked bool) {
 // adopt is [Pool.Adopt] for one endpoint. e.mu is held.
 func (e *endpointState) adopt(h HealthState, checked bool, s *snapshot) {
 	if h.Worked {
-		e.pool.worked.Store(true)
+		e.pool.anyEndpointWorked.Store(true)
 	}
 	if h.NeverWorked {
 		e.failedBeforeUpgrade.Store(true)
@@ -139,6 +139,6 @@ func (e *endpointState) adoptEjection(h HealthState, failTimeout time.Duration) 
 	e.cause = h.Cause
 	e.ejections.Add(1)
 	retryIn := min(max(h.RetryIn, 0), failTimeout)
-	e.retryAt.Store(timestamp(e.pool.now() + retryIn))
+	e.nextProbeAt.Store(timestamp(e.pool.now() + retryIn))
 	e.pool.wakeVerify() // Pool.Verify probes ejected endpoints.
 }

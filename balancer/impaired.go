@@ -23,7 +23,9 @@ func (s *snapshot) pickImpaired(q query) *endpointState {
 }
 
 // avoidsImpaired reports whether a member is impaired and gets no new clients, because another endpoint can take them.
-func (s *snapshot) avoidsImpaired(m member) bool { return m.Impaired != "" && s.takesClients() }
+func (s *snapshot) avoidsImpaired(m member) bool {
+	return m.Impaired != "" && s.anyMemberTakesClients()
+}
 
 // slowStartFormerlyImpaired begins a slow start for each endpoint that is no longer impaired. next has the members of the snapshot after s.
 func (s *snapshot) slowStartFormerlyImpaired(next []member) {

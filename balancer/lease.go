@@ -16,7 +16,7 @@ type Lease struct {
 
 // newLease returns the lease of a connection that is reserved on the endpoint.
 func newLease(e *endpointState) Lease {
-	l := Lease{endpoint: e, backedOff: e.backoff.Load() != 0}
+	l := Lease{endpoint: e, backedOff: e.backoffUntil.Load() != 0}
 	if e.ejected() {
 		l.ejectionNumber = e.ejections.Load()
 	}
@@ -31,13 +31,12 @@ const (
 	Served Outcome = iota
 	// ConnectFailed: no connection was established (dial, TLS handshake). Counts as a failure.
 	ConnectFailed
-	// Refused: the endpoint accepted the connection but did not serve it, by its own fault. Counts as a failure. See also
-	// [Lease.RefusedTo].
+	// Refused: the endpoint accepted the connection but did not serve it. Counts as a failure.
 	Refused
-	// Broken: the neutral outcome, which does not affect the endpoint's health. For example, the client left, or this host lacked a resource.
+	// Broken: the connection or attempt ended in a way that does not affect the endpoint's health. For example, the client left, or this
+	// host lacked a resource.
 	Broken
-	// Unserved: the endpoint accepted the connection but did not serve it, and the client may be the cause. [Pool.Verify] probes the
-	// endpoint to find out.
+	// Unserved: like Refused, but the client may be the cause. It does not count towards an ejection; [Pool.Verify] probes the endpoint.
 	Unserved
 	// Silent: the endpoint did not answer the SYN, and the attempt ended early with [ErrSilent]. It is no failure, as the endpoint may only
 	// be slow. Picks avoid the endpoint for a while, and [Pool.Verify] probes it.
@@ -90,7 +89,7 @@ func (l *Lease) ID() EndpointID {
 // connection of the endpoint, but does not change the endpoint's health. A failure only requests a probe of the endpoint's own port.
 func (l *Lease) UseOtherPort() { l.otherPort = true }
 
-// Established reports that the endpoint accepted the connection, and how long that took. It restores an endpoint that was ejected as
+// Established records that the endpoint accepted the connection, and how long that took. It restores an endpoint that was ejected as
 // unreachable. It is separate from Done because an MQTT connection may last for days. Done must still be called.
 func (l *Lease) Established(took time.Duration) {
 	if l.endpoint == nil {
@@ -99,7 +98,7 @@ func (l *Lease) Established(took time.Duration) {
 	now := l.endpoint.pool.now()
 	l.endpoint.port(l.otherPort).accepted(now, took)
 	if l.otherPort {
-		l.endpoint.pool.worked.Store(true) // For the endpoint's own port, noteWorked does this.
+		l.endpoint.pool.anyEndpointWorked.Store(true)
 		return
 	}
 	l.endpoint.connectTime.Store(int64(took))
@@ -109,7 +108,7 @@ func (l *Lease) Established(took time.Duration) {
 	l.succeed(acceptedConnection)
 }
 
-// Answered reports that the endpoint serves the connection, and how long its response (for MQTT, the CONNACK) took. Unlike Established, it
+// Answered records that the endpoint serves the connection, and how long its response (for MQTT, the CONNACK) took. Unlike Established, it
 // also restores an endpoint that was ejected for refusals. So a caller that reports [Refused] on failure must call Answered on success.
 // Done must still be called.
 func (l *Lease) Answered(took time.Duration) {
@@ -117,8 +116,8 @@ func (l *Lease) Answered(took time.Duration) {
 	if e == nil {
 		return
 	}
-	if took < timelyResponse {
-		e.loginOverdueAt.Store(0)
+	if took < acceptableResponseTime {
+		e.loginOverdueAt.Store(0) // The endpoint no longer counts as slow.
 	}
 	if l.otherPort {
 		return
@@ -126,10 +125,10 @@ func (l *Lease) Answered(took time.Duration) {
 	e.answeredAt.Store(timestamp(e.pool.now()))
 	e.mu.Lock()
 	e.medianResponse.Store(int64(e.responseTimes.add(max(took, 1)))) // A median of 0 would mean that it is unknown.
-	if took < timelyResponse {
-		e.overdue = overdueLogins{}
+	if took < acceptableResponseTime {
+		e.overdueForStatus = overdueLogins{}
 	}
-	e.forgetRefusals()
+	e.dropRefusalFailures()
 	e.mu.Unlock()
 	e.endBackoff(servedClient)
 	l.succeed(servedClient)
@@ -162,7 +161,7 @@ func (l *Lease) LastResort() bool {
 }
 
 // succeed ends the ejection during which the endpoint was picked, if there was one and this kind of success is sufficient.
-func (l *Lease) succeed(p proof) {
+func (l *Lease) succeed(p proofOfHealth) {
 	if l.ejectionNumber != 0 {
 		l.endpoint.restore(l.ejectionNumber, p, "a connection succeeded")
 	}
@@ -179,9 +178,9 @@ func (l *Lease) DoneError(o Outcome, err error) {
 	l.end(o, noClient, err)
 }
 
-// RefusedTo is like Done([Refused]), for a refusal that might be this client's fault. All refusals to the same client count as one failure,
-// and they are forgotten when the endpoint serves any client. So the endpoint is ejected only if it refuses several clients in a row, or
-// fails the probes that RefusedTo requests.
+// RefusedTo is a lenient Done([Refused]), for a refusal that may be specific to this client. All refusals to the same client count as
+// one failure, and they are forgotten when the endpoint serves any client. So the endpoint is ejected only if it refuses several clients
+// in a row, or fails the probes that RefusedTo requests.
 func (l *Lease) RefusedTo(client Key, err error) {
 	l.end(Refused, client, err)
 	needsProbe := l.endpoint != nil && !l.Ejected() && !l.endpoint.closedBecauseBusy(err)
@@ -204,12 +203,12 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 		l.endpoint.release()
 		return
 	}
-	if l.endpoint.closedBecauseBusy(err) { // The endpoint only limits its connection rate, which must not eject it.
-		l.endpoint.failures.Add(1)
-		if o != Unserved { // With Unserved, the client may have caused the close.
+	if l.endpoint.closedBecauseBusy(err) { // A limit on its connection rate must not eject the endpoint.
+		l.endpoint.failures.Add(1) // For statistics.
+		if o != Unserved {         // With Unserved, the client may have caused the close.
 			l.endpoint.noteBusy()
 		}
-		l.endpoint.beginBackoff(Unserved) // Whatever o is, merely accepting a connection must not end this backoff.
+		l.endpoint.beginBackoff(Unserved) // Unserved selects a backoff that a mere TCP accept does not end.
 		l.endpoint.release()
 		return
 	}

@@ -22,7 +22,7 @@ func (l *leastConn) pick(q query) *endpointState {
 		if !e.active.CompareAndSwap(active, active+1) {
 			continue
 		}
-		if q.confirm(e) {
+		if q.confirmOrRelease(e) {
 			return e
 		}
 	}

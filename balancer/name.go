@@ -14,7 +14,7 @@ func (l *Lease) Name() string {
 	return l.endpoint.nameOrNone()
 }
 
-// Node returns the endpoint's [Endpoint].Node, which may be empty. It stays valid after Done.
+// Node returns the name of the endpoint's node, or "". It stays valid after Done.
 func (l *Lease) Node() string {
 	if l.endpoint == nil {
 		return ""

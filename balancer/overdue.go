@@ -9,17 +9,17 @@ import (
 // several seconds for the CONNACK. The pool then sends the endpoint fewer clients, and its status reports that logins hang.
 
 const (
-	// overdueTime is how long an endpoint counts as slow after an overdue login.
-	overdueTime = 30 * time.Second
-	// An endpoint stops counting as slow when it responds within timelyResponse, even if that login was already overdue. Clients that are
-	// stuck elsewhere would still gain from a retry at this endpoint.
-	timelyResponse = 15 * time.Second
+	// countsAsSlowFor is how long an endpoint counts as slow after an overdue login.
+	countsAsSlowFor = 30 * time.Second
+	// An endpoint stops counting as slow when it responds within acceptableResponseTime, even if that login was already overdue. Such a
+	// wait is still better than hanging elsewhere.
+	acceptableResponseTime = 15 * time.Second
 	// hangShownFor is how long the status keeps reporting after the latest overdue login. It is long, as a slow endpoint gets few clients.
 	hangShownFor = 5 * time.Minute
 )
 
-// overdueLogins records, for the status, the overdue logins since an endpoint's last timely response or outage. The median response time
-// would not show them, because a slow endpoint gets too few clients to move it.
+// overdueLogins records, for the status, the overdue logins since an endpoint's last acceptable response or outage. The median response
+// time would not show them, because a slow endpoint gets too few clients to move it.
 type overdueLogins struct {
 	clients []Key         // Up to minSamples different clients, because a single client may hang for its own reasons.
 	waited  time.Duration // From the latest call of LoginOverdue.
@@ -27,16 +27,17 @@ type overdueLogins struct {
 
 // LoginOverdue is called every few seconds while the client waits for a response to CONNECT. Each call penalises the endpoint like a
 // refused login, so that some later picks skip it; see [refusals]. Without that, an endpoint whose clients give up would have the fewest
-// connections, and attract even more clients. hashKey is the [PickInfo].Key of the pick. client tells clients apart for the status.
+// connections, and attract even more clients. hashKey is the pick's [PickInfo].Key: the penalty spares most other keys.
+// client tells clients apart for the status.
 func (l *Lease) LoginOverdue(hashKey, client Key, waited time.Duration) {
 	if l.endpoint == nil {
 		return
 	}
 	l.endpoint.loginOverdueAt.Store(timestamp(l.endpoint.pool.now()))
-	l.endpoint.loseTurns(hashKey)
+	l.endpoint.addPenalty(hashKey)
 	if !l.otherPort { // The status omits hangs at a separate WebSocket port.
 		l.endpoint.mu.Lock()
-		l.endpoint.overdue.add(client, waited)
+		l.endpoint.overdueForStatus.add(client, waited)
 		l.endpoint.mu.Unlock()
 	}
 }
@@ -50,20 +51,19 @@ func (o *overdueLogins) add(client Key, waited time.Duration) {
 
 // hangTime returns how long logins wait at an endpoint that has stopped responding to them, or 0. e.mu is held.
 func (e *endpointState) hangTime(now time.Duration) time.Duration {
-	if len(e.overdue.clients) < minSamples || !isRecent(&e.loginOverdueAt, now, hangShownFor) {
+	if len(e.overdueForStatus.clients) < minSamples || !isRecent(&e.loginOverdueAt, now, hangShownFor) {
 		return 0
 	}
-	return e.overdue.waited
+	return e.overdueForStatus.waited
 }
 
-// isOnlySlow reports whether the endpoint has overdue logins, but does not seem worse than the others. In a reconnect storm, all endpoints
-// are only slow. [tier.pickInstead] then follows the balancing policy, to keep the clients evenly spread.
-func (e *endpointState) isOnlySlow(now time.Duration) bool {
-	return isRecent(&e.loginOverdueAt, now, overdueTime) && !e.refusals.keepFailingWhileOthersAccept()
+// isMerelySlow reports whether the endpoint has overdue logins, but does not seem worse than the others, as in a reconnect storm.
+func (e *endpointState) isMerelySlow(now time.Duration) bool {
+	return isRecent(&e.loginOverdueAt, now, countsAsSlowFor) && !e.refusals.hasLongStreak()
 }
 
-// HasPromptAlternative reports whether the search has an untried endpoint without recent overdue logins, such as an idle one. l is the
-// search's latest lease. Backups count only if no primary endpoint is left, since the search would not reach them otherwise.
+// HasPromptAlternative reports whether the client could still try an endpoint that has no recent overdue logins. l is the client's
+// latest lease. Backups count only if no primary endpoint is left, since the search would not reach them otherwise.
 func (s *Search) HasPromptAlternative(l *Lease) bool {
 	if l.endpoint == nil {
 		return false
@@ -76,12 +76,12 @@ func (s *Search) HasPromptAlternative(l *Lease) bool {
 	isUntried := func(c candidate) bool {
 		return c.endpoint != l.endpoint && q.available(c.endpoint, c.endpoint.active.Load())
 	}
-	isPrompt := func(c candidate) bool {
-		return isUntried(c) && !isRecent(&c.endpoint.loginOverdueAt, q.now(), overdueTime)
+	isResponsive := func(c candidate) bool {
+		return isUntried(c) && !isRecent(&c.endpoint.loginOverdueAt, q.now(), countsAsSlowFor)
 	}
 	for _, t := range q.snapshot.tiers {
 		if slices.ContainsFunc(t.candidates, isUntried) {
-			return slices.ContainsFunc(t.candidates, isPrompt)
+			return slices.ContainsFunc(t.candidates, isResponsive)
 		}
 	}
 	return false

@@ -73,7 +73,7 @@ func (q *query) available(e *endpointState, active int64) bool {
 	if !e.unrestricted() && q.isRestricted(e) {
 		return false
 	}
-	if q.avoidRefusing && e.refusals.losesTurn(q.Key) {
+	if q.avoidRefusing && e.refusals.penaltyAppliesTo(q.Key) {
 		return false
 	}
 	if q.avoidProbation && e.outages.onProbation(q.now()) {
@@ -96,12 +96,12 @@ func (q *query) take(e *endpointState) bool {
 	if !e.acquire() {
 		return false
 	}
-	return q.confirm(e)
+	return q.confirmOrRelease(e)
 }
 
-// confirm applies slow start, the rate limit for an endpoint that has just come up, to a reserved connection. If the limit is reached, it
-// undoes the reservation and returns false.
-func (q *query) confirm(e *endpointState) bool {
+// confirmOrRelease applies slow start, the rate limit for an endpoint that has just come up, to a reserved connection. If the limit is
+// reached, it undoes the reservation and returns false.
+func (q *query) confirmOrRelease(e *endpointState) bool {
 	if q.takeToken(e) {
 		return true
 	}

@@ -18,23 +18,23 @@ type Pool struct {
 	started time.Time                // the zero of the pool's clock; see [Pool.now]
 	current atomic.Pointer[snapshot] // the endpoints and options; replaced on each change
 
-	// turns is the round-robin position of each tier: primary, backup and impaired endpoints. It is kept outside the snapshot, so that
+	// rotations is the round-robin position of each tier: primary, backup and impaired endpoints. It is kept outside the snapshot, so that
 	// frequent updates do not restart the rotation.
-	turns [3]atomic.Uint64
+	rotations [3]atomic.Uint64
 	// wantedTurns counts new clients, so that every eighth can be sent to the endpoints that were passed to [Pool.WantLogin].
 	wantedTurns atomic.Uint64
 
 	probationsUntil atomic.Int64 // when the last probation ends (see [outages]); 0 if there is none
 
-	acceptedLogins atomic.Uint64 // counts the calls of Lease.LoginAccepted
-	worked         atomic.Bool   // see HasWorked
-	checkRunning   atomic.Bool
-	updated        chan struct{} // tells the active health check that endpoints appeared or disappeared
-	ejecting       sync.Mutex    // serializes ejections, so that they respect MaxEjected; taken before endpointState.mu
+	acceptedLogins     atomic.Uint64 // counts the calls of Lease.LoginAccepted
+	anyEndpointWorked  atomic.Bool
+	activeCheckRunning atomic.Bool
+	updated            chan struct{} // tells the active health check that endpoints appeared or disappeared
+	ejecting           sync.Mutex    // serializes ejections, so that they respect MaxEjected; taken before endpointState.mu
 
-	probeRequests chan struct{} // wakes Verify, the passive health check
-	revisits      chan struct{} // wakes Revisit, which probes only for the status
-	failures      chan struct{} // see Failures
+	probeRequests chan struct{} // wakes Verify, which probes endpoints after failures
+	revisits      chan struct{} // wakes Revisit, which refreshes the errors that operators see
+	failures      chan struct{} // wakes the receiver of [Pool.Failures]
 
 	mu               sync.Mutex                // serializes the building of snapshots
 	known            map[string]*endpointState // by address; also some endpoints that have left, see markPresent
@@ -43,9 +43,9 @@ type Pool struct {
 	lastID           EndpointID
 	firstEndpointsAt time.Duration // 0 until the pool gets its first endpoints
 
-	exclusions map[string]Exclusion        // by the owner that was passed to Exclude
-	excluded   map[string]appliedExclusion // the result of the exclusions, by address
-	wanted     []string                    // the addresses of WantLogin, sorted
+	exclusions      map[string]Exclusion        // rules that withhold clients from working endpoints, by owner; see Exclude
+	exclusionByAddr map[string]appliedExclusion // the result of those rules
+	wanted          []string                    // the addresses of WantLogin, sorted
 }
 
 // PickInfo is the input of a policy for one connection. The zero value accepts any endpoint.
@@ -55,8 +55,8 @@ type PickInfo struct {
 	// Unfit are endpoints that the caller has ruled out for this connection. They are never picked. Unlike Avoid, Unfit does not make the
 	// pick count as a retry.
 	Unfit []EndpointID
-	// Harmless makes Pick ignore that endpoints have recently refused logins. Set it if a refusal would not hurt the client, as when a
-	// connected client is moved to another node.
+	// Harmless means that a refusal would do no harm, as when a connected client is moved. Pick then does not avoid endpoints that have
+	// refused logins.
 	Harmless bool
 	// NoRetry means that the client gets no other endpoint if this one accepts the connection and then closes it. Only probation uses
 	// it; see [tier.waivesProbation].
@@ -66,7 +66,7 @@ type PickInfo struct {
 // EndpointID identifies an endpoint within its pool. It is never 0, and never reused.
 type EndpointID uint64
 
-// Member is an endpoint of the pool, for callers that keep their own state for each.
+// Member is the exported summary of a [member], for callers that keep their own state for each.
 type Member struct {
 	ID             EndpointID
 	Addr           string
@@ -80,8 +80,8 @@ func New(name string, o Options) *Pool {
 		updated: make(chan struct{}, 1), probeRequests: make(chan struct{}, 1),
 		revisits: make(chan struct{}, 1), failures: make(chan struct{}, 1),
 	}
-	for i := range p.turns {
-		p.turns[i].Store(uint64(rand.Uint32())) // edges that start together should not all begin with the same endpoint
+	for i := range p.rotations {
+		p.rotations[i].Store(uint64(rand.Uint32())) // edges that start together should not all begin with the same endpoint
 	}
 	p.current.Store(newSnapshot(p, o.withDefaults(), nil))
 	return p
@@ -108,7 +108,7 @@ func (p *Pool) Pick(info PickInfo) (Lease, error) {
 // left the pool, is drained manually, or has reached its MaxConnections.
 func (p *Pool) Take(id EndpointID) (Lease, error) {
 	m := p.current.Load().member(id)
-	if m == nil || m.draining {
+	if m == nil || m.manuallyDrained {
 		return Lease{}, ErrNoEndpoint
 	}
 	if !m.state.acquire() {
@@ -118,7 +118,7 @@ func (p *Pool) Take(id EndpointID) (Lease, error) {
 	return newLease(m.state), nil
 }
 
-// InUse reports whether an endpoint is in service, with or without connections: in the pool, healthy, and neither drained nor terminating.
+// InUse reports whether an endpoint is in service: in the pool, healthy, and neither drained nor terminating.
 func (p *Pool) InUse(id EndpointID) bool {
 	m := p.current.Load().member(id)
 	return m != nil && m.inService()
@@ -127,7 +127,7 @@ func (p *Pool) InUse(id EndpointID) bool {
 // Drained reports whether an endpoint is in the pool, and is drained manually.
 func (p *Pool) Drained(id EndpointID) bool {
 	m := p.current.Load().member(id)
-	return m != nil && m.draining
+	return m != nil && m.manuallyDrained
 }
 
 // Full reports whether an endpoint is in service, and has reached its MaxConnections.
@@ -147,7 +147,7 @@ func (p *Pool) AdoptConnection(addr, name, node string) Lease {
 		e.setLabel(label{name, node})
 	}
 	e.workedBeforeUpgrade.Store(true)
-	p.worked.Store(true)
+	p.anyEndpointWorked.Store(true)
 	e.active.Add(1) // under the lock, as Update forgets endpoints without connections
 	return Lease{endpoint: e}
 }
@@ -155,7 +155,7 @@ func (p *Pool) AdoptConnection(addr, name, node string) Lease {
 // Members returns the endpoints in the order in which they were passed to Update. The slice must not be changed. If two calls return the
 // same slice, no endpoint has appeared or disappeared in between.
 func (p *Pool) Members() []Member {
-	return p.current.Load().public
+	return p.current.Load().summaries
 }
 
 // Update replaces the set of endpoints. An endpoint whose Addr stays keeps its connections, counters and health. If an Addr is repeated,
@@ -168,7 +168,7 @@ func (p *Pool) Update(endpoints []Endpoint) {
 	p.mu.Lock()
 	members, present := p.buildMembers(endpoints)
 	p.drains = p.applyDrainRule()
-	p.excluded = p.firmestExclusions(members)
+	p.exclusionByAddr = p.applyExclusions(members)
 	p.markPresent(present)
 	p.current.Load().slowStartFormerlyImpaired(members)
 	changes := p.publish(p.current.Load().Options, members)
@@ -324,7 +324,7 @@ func (p *Pool) Changed() <-chan struct{} { return p.current.Load().replaced }
 func (p *Pool) publish(o Options, members []member) []Change {
 	s := newSnapshot(p, o, members)
 	close(p.current.Swap(s).replaced)
-	p.signalMayBeFailing() // the last endpoint that works may be gone or drained
+	p.wakeFailureWatcher() // the last endpoint that works may be gone or drained
 
 	var reason string
 	switch {
@@ -337,7 +337,7 @@ func (p *Pool) publish(o Options, members []member) []Change {
 	}
 	var changes []Change
 	for _, m := range s.members {
-		wasEjected := m.state.endEjectionWithoutProof()
+		wasEjected := m.state.cancelEjection()
 		if wasEjected && !m.state.unhealthy() {
 			changes = append(changes, m.state.restoredChange(reason))
 		}
@@ -348,7 +348,7 @@ func (p *Pool) publish(o Options, members []member) []Change {
 // notify calls OnChange. No lock may be held.
 func (p *Pool) notify(changes []Change) {
 	if len(changes) > 0 {
-		p.signalMayBeFailing()
+		p.wakeFailureWatcher()
 	}
 	onChange := p.current.Load().OnChange
 	if onChange == nil {

@@ -43,7 +43,7 @@ func (e *endpointState) beginOutage() {
 		return
 	}
 	m := e.pool.current.Load().member(e.id)
-	if m == nil || m.outOnPurpose(e.checkResult()) || !e.hasWorked() {
+	if m == nil || m.drainedOrLeaving(e.checkResult()) || !e.hasWorked() {
 		return
 	}
 	now := e.pool.now()
@@ -102,7 +102,7 @@ func (s *snapshot) avoidsForProbation(e *endpointState, now time.Duration) bool 
 	}
 	s = s.effective()
 	m := s.member(e.id)
-	return !m.Backup && m.hasShare() && s.tiers[0].appliesProbation(now)
+	return !m.Backup && m.eligible() && s.tiers[0].appliesProbation(now)
 }
 
 // appliesProbation reports whether picks in this tier avoid endpoints on probation. Only the primary tier does. To keep a single node from

@@ -53,7 +53,7 @@ func (r *randomTwo) pick(q query) *endpointState {
 // draw uses one random number: the upper half selects the cell, the lower half is compared with its threshold.
 func (r *randomTwo) draw() uint32 {
 	random := rand.Uint64()
-	cell := uint32(random >> 32 * uint64(len(r.table)) >> 32)
+	cell := uint32(((random >> 32) * uint64(len(r.table))) >> 32)
 	if uint32(random) < r.table[cell].threshold {
 		return cell
 	}

@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	reachInterval = 100 * time.Millisecond // between two probes of Reach
-	reachPause    = time.Second            // between two probes of one endpoint
+	reachInterval = 100 * time.Millisecond // between probes of any endpoints
+	reachPause    = time.Second            // between probes of the same endpoint
 )
 
 // HasWorked reports whether any endpoint has ever accepted a connection or passed a probe, even if it has left the pool since.
-func (p *Pool) HasWorked() bool { return p.worked.Load() }
+func (p *Pool) HasWorked() bool { return p.anyEndpointWorked.Load() }
 
 // NeverWorked reports whether the pool has endpoints, and all of them have been tried and have only ever failed.
 func (p *Pool) NeverWorked() bool {
@@ -46,7 +46,7 @@ func (p *Pool) Reach(ctx context.Context, prober Prober, timeout time.Duration, 
 				switch {
 				case isAlive(err):
 					e.noteReached()
-					p.worked.Store(true)
+					p.anyEndpointWorked.Store(true)
 					cancel()
 				case ctx.Err() == nil:
 					onFailure(e.addr, err)
@@ -76,7 +76,7 @@ func (p *Pool) nextToReach() *endpointState {
 // noteWorked records that the endpoint has accepted a connection or passed a probe.
 func (e *endpointState) noteWorked(now time.Duration) {
 	e.workedAt.Store(timestamp(now))
-	if !e.pool.worked.Load() { // All connections share this flag, so avoid needless writes.
-		e.pool.worked.Store(true)
+	if !e.pool.anyEndpointWorked.Load() { // All connections share this flag, so avoid needless writes.
+		e.pool.anyEndpointWorked.Store(true)
 	}
 }

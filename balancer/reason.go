@@ -13,11 +13,11 @@ import (
 // reason describes the endpoint's recent failures, and whether they have ejected it (taken it out of service). The text is for the status
 // and the log. It is "" if the endpoint is in use and has no recent failures. e.mu is held.
 func (e *endpointState) reason(s *snapshot, now time.Duration) string {
-	retryAt := time.Duration(e.retryAt.Load())
-	if retryAt == notEjected {
+	nextProbeAt := time.Duration(e.nextProbeAt.Load())
+	if nextProbeAt == notEjected {
 		return e.reasonInUse(s, now)
 	}
-	return e.reasonEjected(s, retryAt-now)
+	return e.reasonEjected(s, nextProbeAt-now)
 }
 
 // reasonInUse describes the recent failures of an endpoint that is not ejected. If they have reached the threshold, it adds why the

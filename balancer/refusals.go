@@ -16,30 +16,30 @@ const (
 	// maxDoublings limits what one refusal costs to 32 turns. An endpoint that refuses everybody must still get some clients, or its
 	// recovery would not be noticed.
 	maxDoublings = 5
-	// maxTurnsLost caps the total, because many logins that were in flight together may all be refused.
-	maxTurnsLost = 256
+	// maxTurnsToLose caps the total, because many logins that were in flight together may all be refused.
+	maxTurnsToLose = 256
 )
 
 // refusals is an endpoint's penalty. It is cleared when the endpoint accepts a login or restarts.
 type refusals struct {
-	doublings atomic.Uint32 // Counts refusals between which another endpoint accepted a login. Only the first maxDoublings raise the cost.
-	accepted  atomic.Uint64 // The pool's acceptedLogins at the latest refusal.
-	turnsLost atomic.Int32  // How many more times the endpoint will be passed over.
-	keys      atomic.Uint64 // A Bloom filter of the refused clients' hash keys. With [Hash], the penalty spares most other clients.
+	streak      atomic.Uint32 // Counts refusals, but only if another endpoint has accepted a login since the previous refusal.
+	accepted    atomic.Uint64 // The pool's acceptedLogins at the latest refusal.
+	turnsToLose atomic.Int32
+	keys        atomic.Uint64 // A Bloom filter of the refused clients' hash keys. With [Hash], the penalty spares most other clients.
 }
 
-func (r *refusals) keepFailingWhileOthersAccept() bool { return r.doublings.Load() > maxDoublings }
+func (r *refusals) hasLongStreak() bool { return r.streak.Load() > maxDoublings }
 
 // LoginRefused reports that the endpoint has refused a client for a reason that may be the client's, such as its password. That does not
 // affect the endpoint's health. key is the [PickInfo].Key of the pick.
 func (l *Lease) LoginRefused(key Key) {
 	if l.endpoint != nil {
-		l.endpoint.loseTurns(key)
+		l.endpoint.addPenalty(key)
 	}
 }
 
-// loseTurns charges the endpoint for a login that is refused or overdue.
-func (e *endpointState) loseTurns(key Key) {
+// addPenalty charges the endpoint for a login that is refused or overdue.
+func (e *endpointState) addPenalty(key Key) {
 	r := &e.refusals
 	turns := int32(1)
 	// The cost doubles only if another endpoint has accepted a login meanwhile. If all endpoints refuse, they must not pile up penalties,
@@ -47,11 +47,11 @@ func (e *endpointState) loseTurns(key Key) {
 	accepted := e.pool.acceptedLogins.Load()
 	acceptedAtLastRefusal := r.accepted.Swap(accepted)
 	if anotherAccepted := accepted != acceptedAtLastRefusal; anotherAccepted {
-		doublings := r.doublings.Add(1) - 1
+		doublings := r.streak.Add(1) - 1
 		turns <<= min(doublings, maxDoublings)
 	}
 	r.keys.Or(key.bit())
-	r.turnsLost.Store(min(r.turnsLost.Load()+turns, maxTurnsLost))
+	r.turnsToLose.Store(min(r.turnsToLose.Load()+turns, maxTurnsToLose))
 }
 
 // LoginAccepted reports that the endpoint has accepted a client, so the clients that it refused were probably at fault. took is
@@ -63,7 +63,7 @@ func (l *Lease) LoginAccepted(took time.Duration) {
 	l.endpoint.pool.acceptedLogins.Add(1)
 	l.endpoint.refusals.forget()
 	if !l.otherPort { // A separate WebSocket port does not affect the endpoint's health.
-		l.endpoint.clientLoginBeganAt.Store(timestamp(l.endpoint.pool.now() - took))
+		l.endpoint.clientLoginBeganAt.Store(timestamp(l.endpoint.pool.now() - took)) // For [EndpointStatus].AdmittedAt.
 		l.endpoint.noteLogin()
 	}
 }
@@ -72,14 +72,14 @@ func (l *Lease) LoginAccepted(took time.Duration) {
 // and not when it begins, because unanswered logins keep adding to the penalty during the outage. e.mu is held.
 func (e *endpointState) forgetFailedLogins() {
 	e.refusals.forget()
-	e.overdue = overdueLogins{}
+	e.overdueForStatus = overdueLogins{}
 	e.loginOverdueAt.Store(0)
 }
 
 func (r *refusals) forget() {
 	if hasPenalty := r.keys.Load() != 0; hasPenalty {
-		r.doublings.Store(0)
-		r.turnsLost.Store(0)
+		r.streak.Store(0)
+		r.turnsToLose.Store(0)
 		r.keys.Store(0)
 	}
 }
@@ -87,9 +87,9 @@ func (r *refusals) forget() {
 // bit returns the key's bit in refusals.keys.
 func (k Key) bit() uint64 { return 1 << (k % 64) }
 
-// losesTurn reports whether the penalty makes a client with this key go to another endpoint.
-func (r *refusals) losesTurn(key Key) bool {
-	if r.turnsLost.Load() <= 0 {
+// penaltyAppliesTo reports whether the penalty makes a client with this key go to another endpoint.
+func (r *refusals) penaltyAppliesTo(key Key) bool {
+	if r.turnsToLose.Load() <= 0 {
 		return false
 	}
 	hasNoHashKey := key == 0
@@ -103,8 +103,8 @@ func (t *tier) pick(q query) *endpointState {
 	if first == nil {
 		return nil
 	}
-	ignoresRefusals := q.snapshot.ignoresLoad() || q.Harmless // Harmless: a refusal would not hurt this client.
-	if ignoresRefusals || !first.refusals.losesTurn(q.Key) {
+	ignoresRefusals := q.snapshot.ignoresLoad() || q.Harmless // Harmless: a client that is being moved notices no refusal.
+	if ignoresRefusals || !first.refusals.penaltyAppliesTo(q.Key) {
 		return first
 	}
 	other := t.pickInstead(q, first)
@@ -115,20 +115,20 @@ func (t *tier) pick(q query) *endpointState {
 	return other
 }
 
-// pickInstead picks a replacement for first among the endpoints without a penalty, and reduces every penalty in the tier by one turn.
-// If there is no replacement, it picks at random, because the policy may prefer the emptiest. But if first is merely slow to answer, as all
-// endpoints are in a reconnect storm, it returns nil to keep the policy's choice.
+// pickInstead picks a replacement for first among the endpoints without a penalty, and takes one turn off each penalty that applies to
+// this client. If there is no replacement, it picks at random, because the policy may prefer the endpoint that refuses most. But if first
+// is merely slow to answer, as in a reconnect storm, it returns nil to keep the policy's choice, which spreads clients evenly.
 func (t *tier) pickInstead(q query, first *endpointState) *endpointState {
 	notRefusing := q
 	notRefusing.avoidRefusing = true
 	// Unlike t.choose, this does not avoid an endpoint that has crashed repeatedly. That endpoint may be the only one that accepts logins.
 	e := t.picker.pick(notRefusing)
 	for _, c := range t.candidates {
-		if c.endpoint.refusals.losesTurn(q.Key) {
-			c.endpoint.refusals.turnsLost.Add(-1)
+		if c.endpoint.refusals.penaltyAppliesTo(q.Key) {
+			c.endpoint.refusals.turnsToLose.Add(-1)
 		}
 	}
-	if e == nil && !first.isOnlySlow(q.now()) {
+	if e == nil && !first.isMerelySlow(q.now()) {
 		return q.takeAny(t.candidates)
 	}
 	return e

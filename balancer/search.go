@@ -21,11 +21,13 @@ type Picker interface {
 //   - This host has no route to the endpoint. Half of all endpoints may be of an IP version that the host lacks.
 //   - The port was closed; see [Search.costsNoTry].
 type Search struct {
-	Key      Key          // as in [PickInfo]
-	Unfit    []EndpointID // as in [PickInfo]
-	Harmless bool         // as in [PickInfo]
-	NoRetry  bool         // as in [PickInfo]
-	Tries    int          // the maximum of failed endpoints, and separately of skipped silent ones; 0 means no limit
+	// These are passed on in [PickInfo].
+	Key      Key
+	Unfit    []EndpointID // endpoints that the caller rules out
+	Harmless bool         // a refusal would not hurt the client
+	NoRetry  bool         // a hint for the pick; it does not end the search
+
+	Tries int // 0 means no limit
 
 	picked   []EndpointID
 	skipped  []*endpointState // silent endpoints to return to
@@ -74,8 +76,8 @@ func (s *Search) Failed(l *Lease, err error) {
 //     whole pool.
 func (s *Search) costsNoTry(l *Lease, err error) bool {
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		knownToBeDown := l.ejectionNumber != 0
-		return s.Tries != 1 && !knownToBeDown
+		pickedWhileEjected := l.ejectionNumber != 0
+		return s.Tries != 1 && !pickedWhileEjected
 	}
 	return errors.Is(err, ErrNoRoute)
 }
@@ -86,7 +88,7 @@ func (s *Search) Watch(l *Lease) Watch {
 	maySkipMore := s.Tries != 1 && s.withinTries(len(s.skipped))
 	return Watch{
 		endpoint:  l.endpoint,
-		otherPort: l.otherPort,
+		otherPort: l.otherPort, // See [Lease.UseOtherPort].
 		picked:    slices.Clip(s.picked),
 		unfit:     s.Unfit,
 		mayGiveUp: !s.returned && maySkipMore,

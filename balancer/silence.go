@@ -117,7 +117,7 @@ func (w Watch) isAlternative(e *endpointState, now time.Duration) bool {
 	if e.unhealthy() || e.full(e.active.Load()) {
 		return false
 	}
-	avoidedUntil := time.Duration(max(e.backoff.Load(), e.silentUntil.Load()))
+	avoidedUntil := time.Duration(max(e.backoffUntil.Load(), e.silentUntil.Load()))
 	if avoidedUntil > now {
 		return false
 	}

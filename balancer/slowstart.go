@@ -30,11 +30,11 @@ func (e *endpointState) startSlowly() {
 	if !s.on() {
 		return
 	}
-	e.slowStartBucket.Store(0)
+	e.bucketFullAt.Store(0)
 	e.slowStartUntil.Store(int64(e.pool.now() + s.For))
 }
 
-// inSlowStart also ends a slow start that is over, so that later picks need no clock.
+// inSlowStart reports whether slow start applies. It clears an expired one, so that later picks need no clock.
 func (q *query) inSlowStart(e *endpointState) bool {
 	until := e.slowStartUntil.Load()
 	if until == 0 || q.ignoreSlowStart {
@@ -52,19 +52,19 @@ func (q *query) rateLimited(e *endpointState) bool {
 	if !q.inSlowStart(e) {
 		return false
 	}
-	_, ok := q.snapshot.SlowStart.next(time.Duration(e.slowStartBucket.Load()), q.now())
+	_, ok := q.snapshot.SlowStart.next(time.Duration(e.bucketFullAt.Load()), q.now())
 	return !ok
 }
 
 // takeToken charges one connection to the endpoint's slow start, if it has one. It fails if no token is left.
 func (q *query) takeToken(e *endpointState) bool {
 	for q.inSlowStart(e) {
-		fullAt := e.slowStartBucket.Load()
+		fullAt := e.bucketFullAt.Load()
 		after, ok := q.snapshot.SlowStart.next(time.Duration(fullAt), q.now())
 		if !ok {
 			return false
 		}
-		if e.slowStartBucket.CompareAndSwap(fullAt, int64(after)) {
+		if e.bucketFullAt.CompareAndSwap(fullAt, int64(after)) {
 			break
 		}
 	}

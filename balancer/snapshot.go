@@ -10,18 +10,18 @@ import (
 type snapshot struct {
 	Options
 	members        []member // in the order of Update
-	public         []Member // the same, for callers
+	summaries      []Member // the same, for callers
 	tiers          []tier   // primary, backup and impaired; without empty ones
 	singleEndpoint bool     // the pool has only one endpoint
 
 	replaced chan struct{} // closed when another snapshot becomes the current one
 
-	unimpairedTiers int         // how many tiers precede the impaired tier; see [Endpoint.Impaired]
-	terminating     []candidate // not in the tiers; see [Endpoint.Terminating]
-	wantedForLogin  []candidate // primary endpoints that get some clients as a test; see [Pool.WantLogin]
+	unimpairedTiers  int         // how many tiers precede the impaired tier; see [Endpoint.Impaired]
+	terminating      []candidate // not in the tiers; see [Endpoint.Terminating]
+	loginTestTargets []candidate // get some clients, to test whether they accept logins; see [Pool.WantLogin]
 
-	// [Pool.Exclude] keeps endpoints out of the tiers. The [Firmness] of an exclusion says whether it is lifted when no endpoint is left.
-	lowestFirmness Firmness  // among the exclusions; Always if there are none
+	// [Pool.Exclude] keeps endpoints out of the tiers. If no endpoint is left, exclusions below Always are lifted, lowest [Firmness] first.
+	lowestFirmness Firmness  // among the exclusions; the maximum, Always, if there are none
 	lastResort     *snapshot // this snapshot with the least firm exclusions lifted; nil if none can be lifted
 }
 
@@ -29,7 +29,7 @@ type snapshot struct {
 type member struct {
 	Endpoint
 	state           *endpointState
-	draining        bool // drained manually
+	manuallyDrained bool
 	drainReason     string
 	exclusionReason string // "" if it is not excluded
 }
@@ -52,20 +52,20 @@ func buildSnapshot(minimum Firmness, p *Pool, o Options, members []member) *snap
 	s := &snapshot{
 		Options:        o,
 		members:        make([]member, len(members)),
-		public:         make([]Member, len(members)),
+		summaries:      make([]Member, len(members)),
 		singleEndpoint: len(members) == 1,
 		replaced:       make(chan struct{}),
 		lowestFirmness: Always,
 	}
 	for i, m := range members {
-		m.drainReason, m.draining = p.drains[m.Addr]
+		m.drainReason, m.manuallyDrained = p.drains[m.Addr]
 		m.exclusionReason = ""
-		if exclusion, found := p.excluded[m.Addr]; found && exclusion.firmness >= minimum {
+		if exclusion, found := p.exclusionByAddr[m.Addr]; found && exclusion.firmness >= minimum {
 			m.exclusionReason = exclusion.reason
 			s.lowestFirmness = min(s.lowestFirmness, exclusion.firmness)
 		}
 		s.members[i] = m
-		s.public[i] = Member{m.state.id, m.Addr, m.MaxConnections}
+		s.summaries[i] = Member{m.state.id, m.Addr, m.MaxConnections}
 	}
 	s.buildTiers(p)
 	if s.lowestFirmness < Always {
@@ -78,11 +78,11 @@ func buildSnapshot(minimum Firmness, p *Pool, o Options, members []member) *snap
 func (s *snapshot) buildTiers(p *Pool) {
 	var primary, backup, impaired []candidate
 	for _, m := range s.members {
-		if m.draining || m.exclusionReason != "" {
+		if m.manuallyDrained || m.exclusionReason != "" {
 			continue
 		}
 		c := candidate{endpoint: m.state, weight: m.Weight, seed: m.state.seed}
-		if s.Strict && m.Node != "" { // Hash on the node, so that a client reaches the same node through any of the node's ports.
+		if s.Strict && m.Node != "" { // Strict hashing keeps a client on the same node through any of the node's ports.
 			c.seed = uint64(KeyOf(m.Node))
 		}
 		switch {
@@ -95,14 +95,15 @@ func (s *snapshot) buildTiers(p *Pool) {
 		default:
 			primary = append(primary, c)
 			if slices.Contains(p.wanted, m.Addr) {
-				s.wantedForLogin = append(s.wantedForLogin, c)
+				s.loginTestTargets = append(s.loginTestTargets, c)
 			}
 		}
 	}
-	s.addTier(tier{candidates: primary, primary: true}, &p.turns[0])
-	s.addTier(tier{candidates: backup}, &p.turns[1])
+	const primaryTier, backupTier, impairedTier = 0, 1, 2
+	s.addTier(tier{candidates: primary, primary: true}, &p.rotations[primaryTier])
+	s.addTier(tier{candidates: backup}, &p.rotations[backupTier])
 	s.unimpairedTiers = len(s.tiers)
-	s.addTier(tier{candidates: impaired}, &p.turns[2])
+	s.addTier(tier{candidates: impaired}, &p.rotations[impairedTier])
 }
 
 func (s *snapshot) addTier(t tier, turns *atomic.Uint64) {
@@ -189,8 +190,8 @@ func (s *snapshot) ranksEndpointsFor(key Key) bool {
 	return s.Policy == First || hashesKey
 }
 
-// byPolicy tries one tier after the other. Before a client's first attempt falls back to the next tier, it also tries the endpoints that
-// are avoided after a recent failure or an unanswered SYN.
+// byPolicy tries one tier after the other. A client's first attempt prefers a silent endpoint to the next tier, so that a single
+// unanswered SYN does not send new clients to a backup.
 func byPolicy(tiers []tier, q query) *endpointState {
 	for i, t := range tiers {
 		if e := t.pick(q); e != nil {

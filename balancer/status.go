@@ -17,17 +17,17 @@ type Status struct {
 // EndpointStatus describes one endpoint, which the comments below call "it". The totals count from when the pool first knew it.
 type EndpointStatus struct {
 	Address  string `json:"address"`
-	Name     string `json:"name,omitempty"`
+	Name     string `json:"name,omitempty"` // Name, Node, Source and EMQXName are copied from [Endpoint].
 	Node     string `json:"node,omitempty"`
 	Weight   uint32 `json:"weight"`
 	Source   string `json:"source"`
 	Backup   bool   `json:"backup"`
 	Up       bool   `json:"up"`       // it is neither Ejected nor failing its active health check
-	Draining bool   `json:"draining"` // it is Drained, or both Excluded and Up
+	Draining bool   `json:"draining"` // wider than Drained: also set if it is Excluded and Up
 	Ejected  bool   `json:"ejected"`  // failed connections or probes have taken it out of service
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
 
-	EMQXName string `json:"-"` // See [Endpoint].
+	EMQXName string `json:"-"`
 
 	// Cause is why it is not up. Unlike Reason, it has no counts or times, so it is equal for endpoints that fail in the same way.
 	Cause string `json:"cause,omitempty"`
@@ -44,7 +44,7 @@ type EndpointStatus struct {
 	// Refusing means that it is down only because it has refused new clients, as a full node does. It may still serve connected clients.
 	Refusing bool `json:"-"`
 
-	// BusyFor is how long it has seemed to limit its connection rate: it closes some new connections without a response, and accepts others.
+	// BusyFor is how long it has been closing some new connections without a response, as EMQX does above max_conn_rate.
 	BusyFor time.Duration `json:"-"`
 
 	// LoginsHang means that its latest logins have all waited several seconds for a CONNACK. AnswerSeconds is then at least that wait.
@@ -54,7 +54,7 @@ type EndpointStatus struct {
 
 	// UpSince is when the endpoint joined the pool, or last came up after it was down.
 	UpSince time.Time `json:"-"`
-	// AdmittedAt is when its latest successful client login was sent, or zero. The logins of health checks do not count.
+	// AdmittedAt is when mqedge sent the latest client CONNECT that the endpoint accepted, or zero.
 	AdmittedAt time.Time `json:"-"`
 
 	Connections    int64   `json:"connections"`
@@ -145,7 +145,7 @@ func (s *snapshot) observe(m member, now time.Duration) observation {
 func (s *snapshot) reasons(m member, o observation) []string {
 	e := m.state
 	var reasons []string
-	if m.draining {
+	if m.manuallyDrained {
 		reasons = append(reasons, m.drainReason)
 	}
 	if m.Terminating {
@@ -154,7 +154,7 @@ func (s *snapshot) reasons(m member, o observation) []string {
 	for _, why := range []string{m.exclusionReason, m.Impaired} {
 		switch {
 		case why == "":
-		case o.excluded || m.draining:
+		case o.excluded || m.manuallyDrained:
 			reasons = append(reasons, why)
 		default:
 			reasons = append(reasons, why+", in use because there is no alternative")
@@ -163,7 +163,7 @@ func (s *snapshot) reasons(m member, o observation) []string {
 	if o.check.reason != "" {
 		reasons = append(reasons, o.check.reason)
 	}
-	if interval := time.Duration(e.actualCheckInterval.Load()); interval != 0 {
+	if interval := time.Duration(e.actualCheckInterval.Load()); interval != 0 { // 0 means on schedule.
 		reasons = append(reasons, fmt.Sprintf("checked only every %v: there are too many endpoints for health.active.interval", interval.Round(time.Second)))
 	}
 	if o.failures != "" {
@@ -191,7 +191,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	e := m.state
 	o := s.observe(m, p.now())
 	up := !o.ejected && o.check.status != failing
-	drained := m.outOnPurpose(o.check.status)
+	drained := m.drainedOrLeaving(o.check.status)
 	excludedAlthoughUp := o.excluded && up
 	return EndpointStatus{
 		Address:        m.Addr,

@@ -13,10 +13,10 @@ import (
 // one endpoint, whatever its share. Every connection then counts as surplus, and Misplaced alone decides.
 //
 // Endpoints that have only ever failed are ignored. Other endpoints that are out of use, for example drained or unhealthy, are ignored too,
-// with their connections. With requireAll, the rebalance waits for them instead.
+// with their connections. With requireAll, they postpone the rebalance instead.
 //
-// It also waits for an endpoint that is in slow start, on probation after repeated failures, or full below its share. surplus is then nil,
-// and waitsFor is a sentence that names the endpoint.
+// An endpoint also postpones the rebalance if it is in slow start, is on probation after repeated failures, or has reached MaxConnections
+// with less than its share. surplus is then nil, and waitsFor names the endpoint and the reason.
 func (p *Pool) Surplus(thresholdPercent int, requireAll bool) (surplus map[string]int, waitsFor string) {
 	s := p.current.Load()
 	counted, waitsFor := p.countedMembers(s, requireAll)
@@ -81,7 +81,7 @@ func (p *Pool) countedMembers(s *snapshot, requireAll bool) (counted []*member, 
 		if m.state.neverWorked() {
 			continue
 		}
-		if !m.hasShare() && !requireAll {
+		if !m.eligible() && !requireAll {
 			continue
 		}
 		switch {
@@ -89,7 +89,7 @@ func (p *Pool) countedMembers(s *snapshot, requireAll bool) (counted []*member, 
 			return nil, m.describe("is withheld: " + m.exclusionReason)
 		case m.Impaired != "":
 			return nil, m.describe("is only a last resort: " + m.Impaired)
-		case m.outOnPurpose(m.state.checkResult()):
+		case m.drainedOrLeaving(m.state.checkResult()): // A node can announce a drain through its health check.
 			return nil, m.describe("is drained")
 		case m.state.unhealthy():
 			return nil, m.describe("is down")
@@ -118,7 +118,7 @@ func (m *member) describe(predicate string) string {
 // particular endpoint, any connection may move. [First], and [Hash] with a key, do prefer one. The connection may then move only if the
 // preferred endpoint is another one and has capacity.
 func (l *Lease) Misplaced(key Key) bool {
-	if l.endpoint == nil {
+	if l.endpoint == nil { // The zero Lease.
 		return true
 	}
 	p := l.endpoint.pool
@@ -133,7 +133,7 @@ func (l *Lease) Misplaced(key Key) bool {
 			break
 		}
 		// Ignore load at first, or a client would look misplaced only because its own endpoint has a surplus.
-		preferred := r.first(&q, ignoringLoad)
+		preferred := r.first(&q, dontSkipOverloaded)
 		if preferred == nil {
 			continue
 		}

@@ -18,7 +18,7 @@ const (
 // Translation returns the value of the latest SetTranslation, or Untried if that has expired or the endpoint has been down since.
 func (l *Lease) Translation() Translation {
 	e := l.endpoint
-	setAt := e.signedTranslationAt.Load()
+	setAt := e.translationCache.Load()
 	if setAt == 0 {
 		return Untried
 	}
@@ -39,5 +39,5 @@ func (l *Lease) Translation() Translation {
 
 // SetTranslation caches what the endpoint's CONNACK has shown. One atomic holds both values: the current time, multiplied by t.
 func (l *Lease) SetTranslation(t Translation) {
-	l.endpoint.signedTranslationAt.Store(int64(t) * timestamp(l.endpoint.pool.now()))
+	l.endpoint.translationCache.Store(int64(t) * timestamp(l.endpoint.pool.now()))
 }

@@ -39,7 +39,7 @@ func (e *endpointState) offerTrial() bool {
 		return false
 	}
 	e.probeError = ""
-	e.retryAt.Store(int64(e.pool.now() + s.FailTimeout)) // Schedule the next probe, in case no trial restores the endpoint.
+	e.nextProbeAt.Store(int64(e.pool.now() + s.FailTimeout)) // Schedule the next probe, in case no trial restores the endpoint.
 	e.trialDue.Store(true)
 	return true
 }

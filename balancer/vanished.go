@@ -37,7 +37,7 @@ func (p *Pool) SeenWorking() bool {
 		if !m.inService() || m.Impaired != "" {
 			continue
 		}
-		if !s.countsFailuresOf(m.state) { // Without passive health there are no such probes. Use the latest attempt, however old.
+		if !s.passiveHealthAppliesTo(m.state) { // requestProbe would do nothing. Use the latest attempt, however old.
 			seen = seen || m.state.workedLast()
 			continue
 		}

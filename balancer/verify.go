@@ -46,7 +46,7 @@ func (s *snapshot) verifyEvery() time.Duration {
 // wakeVerify makes Verify look for endpoints that need a probe.
 func (p *Pool) wakeVerify() { beat.Wake(p.probeRequests) }
 
-func (p *Pool) probeEjectedNow() {
+func (p *Pool) makeAllProbesDue() {
 	for _, m := range p.current.Load().members {
 		m.state.makeProbeDue()
 	}
@@ -67,8 +67,8 @@ func (p *Pool) Recheck(selected func(Endpoint) bool) {
 // makeProbeDue moves the next probe of an ejected endpoint forward to now.
 func (e *endpointState) makeProbeDue() {
 	now := timestamp(e.pool.now())
-	if at := e.retryAt.Load(); at > now {
-		e.retryAt.CompareAndSwap(at, now)
+	if at := e.nextProbeAt.Load(); at > now {
+		e.nextProbeAt.CompareAndSwap(at, now)
 	}
 }
 
@@ -90,13 +90,13 @@ func (v *verifier) round(ctx context.Context) {
 	for i := range s.members {
 		at := (first + i) % len(s.members)
 		e := s.members[at].state
-		retryAt := time.Duration(e.retryAt.Load())
-		needsProbe := retryAt != notEjected || e.probeRequested.Load()
+		nextProbeAt := time.Duration(e.nextProbeAt.Load())
+		needsProbe := nextProbeAt != notEjected || e.probeRequested.Load()
 		if !needsProbe {
 			continue
 		}
-		v.pool.wakeVerify()
-		if retryAt > nextRound { // A later round is early enough.
+		v.pool.wakeVerify()          // Request the next round.
+		if nextProbeAt > nextRound { // A later round is early enough. notEjected is 0.
 			continue
 		}
 		if !e.verifying.CompareAndSwap(false, true) {
@@ -128,7 +128,7 @@ func (v *verifier) verify(ctx context.Context, e *endpointState) {
 	case e.closedBecauseBusy(err): // The endpoint limits its connection rate, and further probes would only compete with clients.
 		e.noteBusy()
 	case isAlive(err):
-		e.endAnySilence(v.pool.now() - began) // An endpoint is silent after it has not answered a SYN.
+		e.endAnySilence(v.pool.now() - began) // Stop avoiding it for an unanswered SYN.
 		e.probeSucceeded(ejectionNumber)
 	default:
 		e.prolongAnySilence()
@@ -142,7 +142,7 @@ func (v *verifier) verify(ctx context.Context, e *endpointState) {
 // requestProbe makes Verify probe the endpoint, unless passive health is off. A pool's only endpoint is probed too: it is never ejected,
 // but the result may explain its failures.
 func (e *endpointState) requestProbe() {
-	if !e.pool.current.Load().countsFailuresOf(e) {
+	if !e.pool.current.Load().passiveHealthAppliesTo(e) {
 		return
 	}
 	if e.probeRequested.CompareAndSwap(false, true) {
@@ -156,7 +156,7 @@ func (e *endpointState) probeSucceeded(ejectionNumber uint32) {
 	e.failedProbes = 0
 	e.mu.Unlock()
 	e.recordProbe(nil)
-	e.passedAt.Store(timestamp(e.pool.now()))
+	e.verifyPassedAt.Store(timestamp(e.pool.now()))
 	e.endBackoff(passedProbe)
 	if !e.offerTrial() { // With Options.Trials, the endpoint may have to serve a real request first.
 		e.restore(ejectionNumber, passedProbe, "a probe succeeded")
@@ -164,19 +164,19 @@ func (e *endpointState) probeSucceeded(ejectionNumber uint32) {
 }
 
 // probeFailed counts a failed probe that started at began, and reports whether it has ejected the endpoint. Two failures in a row eject an
-// endpoint, unless it is the pool's only one. Once MaxEjected is reached, an ejection also requires that another endpoint responds.
+// endpoint, unless it is the pool's only one. MaxEjected guards against a shared fault, so it may be exceeded if another endpoint responds.
 func (e *endpointState) probeFailed(err error, began time.Duration) (reason string, ejected bool) {
 	e.pool.ejecting.Lock()
 	defer e.pool.ejecting.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.pool.current.Load()
-	if !s.countsFailuresOf(e) {
+	if !s.passiveHealthAppliesTo(e) {
 		return "", false
 	}
 	if e.ejected() {
 		e.probeError = Describe(err)
-		e.retryAt.Store(int64(began + s.FailTimeout))
+		e.nextProbeAt.Store(int64(began + s.FailTimeout))
 		return "", false
 	}
 	e.failedProbes++
@@ -187,14 +187,14 @@ func (e *endpointState) probeFailed(err error, began time.Duration) (reason stri
 	if s.singleEndpoint {
 		return "", false
 	}
-	previousRound := began - verifyTimeout // The other endpoints may have been probed then.
-	if s.atMaxEjected() && !s.anotherResponded(e, previousRound) {
+	recently := began - verifyTimeout // About when the previous probe began, if it timed out.
+	if s.atMaxEjected() && !s.anotherResponded(e, recently) {
 		e.failedProbes-- // the next failure decides
 		e.requestProbe()
 		return "", false
 	}
 	e.failedProbes = 0
-	e.lastOutcome = Refused // Even after a timeout. Merely accepting a connection then does not restore the endpoint.
+	e.lastOutcome = Refused // Even after a timeout: with ConnectFailed, a mere TCP accept would restore the endpoint.
 	e.cause = "probe failed: " + Describe(err)
 	e.lastWasUnanswered = errors.Is(err, ErrUnanswered)
 	e.recentFailures = nil
@@ -210,7 +210,7 @@ func (s *snapshot) anotherResponded(e *endpointState, since time.Duration) bool 
 			if c.endpoint == e || c.endpoint.unhealthy() {
 				continue
 			}
-			respondedAt := time.Duration(max(c.endpoint.answeredAt.Load(), c.endpoint.passedAt.Load()))
+			respondedAt := time.Duration(max(c.endpoint.answeredAt.Load(), c.endpoint.verifyPassedAt.Load()))
 			if respondedAt > since {
 				return true
 			}

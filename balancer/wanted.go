@@ -26,11 +26,11 @@ func (p *Pool) WantLogin(addrs []string) {
 
 // pickWanted reserves a connection on a wanted endpoint for one of every wantedEvery new clients. For the others it returns nil.
 func (s *snapshot) pickWanted(q query) *endpointState {
-	if len(s.wantedForLogin) == 0 || s.ignoresLoad() || q.isRetry() {
+	if len(s.loginTestTargets) == 0 || s.ignoresLoad() || q.isRetry() {
 		return nil
 	}
 	if isTheirTurn := q.pool.wantedTurns.Add(1)%wantedEvery == 1; !isTheirTurn {
 		return nil
 	}
-	return q.takeAny(s.wantedForLogin)
+	return q.takeAny(s.loginTestTargets)
 }
