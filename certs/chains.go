@@ -32,16 +32,17 @@ type caChains struct {
 // Issuer identifies the CAs above a client's certificate. It is comparable, and equal for the clients of one CA.
 type Issuer struct{ handle unique.Handle[caChains] }
 
-// Issuer returns the identifier of the client's CAs.
+// Issuer identifies the client's CAs.
 func (c *Chains) Issuer() Issuer { return Issuer{c.cas} }
 
-// DependsOn reports whether the CA that an [Expiry] describes is one of these CAs. It is also true if their keys are unknown.
+// DependsOn takes the expiry of a CA, and reports whether that CA is one of these. It is also true if their keys are unknown.
 func (i Issuer) DependsOn(ca Expiry) bool {
 	keys := i.handle.Value().keys
 	return keys == "" || strings.Contains(keys, string(ca.key[:]))
 }
 
 // SavedChains are [Chains] in the handover state of an upgrade. The new process may be another version, so the encodings must not change.
+// Its field Issuer holds all of caChains.der.
 type SavedChains struct{ Serial, Issuer, Keys []byte }
 
 // Save returns the chains for a handover, or nil if c is nil.
@@ -118,7 +119,7 @@ var (
 	errRemovedCA          = errors.New("the client's CA is no longer in tls.client_ca_file")
 )
 
-// Version counts the loads of the store's files. It grows whenever [Store.Admits] may give other results.
+// Version is the revision of the store's files, not a TLS version. It grows whenever [Store.Admits] may give other results.
 func (s *Store) Version() uint64 { return s.loads.Load() }
 
 // Revoked reports whether the CRLs that are now in use would refuse a client with these chains.
@@ -137,14 +138,14 @@ func (s *Store) CRLVersion() uint64 {
 
 // verifiedChains returns the verified chains of a client with a certificate. If the policy has its own verifier, cs has no chains after a
 // full handshake. The certificate is then verified again to get them.
-func (r *clientCertPolicy) verifiedChains(cs tls.ConnectionState) ([][]*x509.Certificate, error) {
+func (p *clientCertPolicy) verifiedChains(cs tls.ConnectionState) ([][]*x509.Certificate, error) {
 	switch {
 	case len(cs.VerifiedChains) > 0:
 		return cs.VerifiedChains, nil
-	case r.verifier == nil:
+	case p.verifier == nil:
 		return nil, errors.New("the client's certificate was not verified")
 	}
-	return r.verifier.verify(cs.PeerCertificates, anyHostName, time.Now())
+	return p.verifier.verify(cs.PeerCertificates, anyHostName, time.Now())
 }
 
 // encodeChains converts verified chains to [Chains]. There must be at least one chain, and all must begin with the same leaf.
@@ -170,19 +171,19 @@ func encodeChains(chains [][]*x509.Certificate) (*Chains, error) {
 }
 
 // revokes reports whether every chain contains a revoked certificate. The policy must have CRLs.
-func (r *clientCertPolicy) revokes(c *Chains) bool {
-	serial, chains := decodeInteger([]byte(c.serial)), r.issuers.chainsOf(c.cas)
+func (p *clientCertPolicy) revokes(c *Chains) bool {
+	serial, chains := decodeInteger([]byte(c.serial)), p.chainCache.chainsOf(c.cas)
 	for _, chain := range chains {
 		leaf := chain[0]
-		if leaf.serial = serial; r.revoked.firstRevoked(leaf, chain[1:]) < 0 {
-			return false
+		if leaf.serial = serial; p.revoked.firstRevoked(leaf, chain[1:]) < 0 {
+			return false // Nothing in this chain is revoked.
 		}
 	}
 	return len(chains) > 0
 }
 
-// decodedIssuers caches the results of [caChains.decode], because making names canonical is so slow that checking a million connections
-// would take seconds.
+// decodedIssuers caches the results of [caChains.decode], because normalising the issuers' names is so slow that checking a million
+// connections would take seconds.
 type decodedIssuers struct {
 	mu       sync.Mutex
 	byIssuer map[unique.Handle[caChains]][][]certificateID
@@ -205,8 +206,8 @@ func (d *decodedIssuers) chainsOf(h unique.Handle[caChains]) [][]certificateID {
 	return d.byIssuer[h]
 }
 
-// decode returns the chains, whose leaves have no serial number. It omits a chain that is a prefix of another, because the shorter chain
-// may end just below a revoked CA.
+// decode returns the chains, whose leaves have no serial number. It omits a chain that is a prefix of another, which could hide a revoked
+// CA further up.
 func (c caChains) decode() [][]certificateID {
 	name, lists, _ := readElement([]byte(c.der))
 	var chains [][]certificateID
@@ -216,8 +217,8 @@ func (c caChains) decode() [][]certificateID {
 		for parts := readElements(list.body); len(parts) >= 2; parts = parts[2:] {
 			chain = append(chain, certificateID{issuer: string(canonicalName(parts[1].full)), serial: decodeInteger(parts[0].full)})
 		}
-		for pos := min(1, len(chain)-1); pos < len(chain); pos++ { // As in encodeChains.
-			keys = keys[copy(chain[pos].key[:], keys):]
+		for pos := min(1, len(chain)-1); pos < len(chain); pos++ { // The CAs, or the leaf if it is alone.
+			keys = keys[copy(chain[pos].key[:], keys):] // Consume one keyID.
 		}
 		chains = append(chains, chain)
 	}

@@ -136,7 +136,7 @@ func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 			return nil, err
 		}
 		m.chain = newPresentedChain(s.pair(), m.cert, forEndpoints)
-		s.warnIfNotForClients(m.cert, log)
+		s.warnIfLacksClientAuth(m.cert, log)
 	}
 	m.policy = &endpointCertPolicy{legacy: s.options.Legacy, commonName: s.options.ServerName != ""}
 	if (m.policy.legacy || m.policy.commonName) && !fips140.Enabled() { // mqedge's own verifier does not enforce the FIPS restrictions.
@@ -145,9 +145,8 @@ func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 	return m, nil
 }
 
-// warnIfNotForClients warns if a renewed certificate does not allow client authentication. It skips the first load, for which the check of
-// the configuration has already warned.
-func (s *ClientStore) warnIfNotForClients(cert *tls.Certificate, log *slog.Logger) {
+// warnIfLacksClientAuth checks a renewed certificate. It skips the first load, for which the check of the configuration has already warned.
+func (s *ClientStore) warnIfLacksClientAuth(cert *tls.Certificate, log *slog.Logger) {
 	if opening := s.reloader == nil; opening {
 		return
 	}

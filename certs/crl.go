@@ -23,7 +23,8 @@ type revocations struct {
 	lists      []CRLStatus
 }
 
-// ReadCRLs describes the lists of a file in PEM or DER. Each has to be signed by one of the CAs. If cas is nil, the lists are only parsed.
+// ReadCRLs describes the lists of a file in PEM or DER. Each has to be signed by one of the CAs. If cas is nil, it only checks
+// the syntax, and returns no lists.
 func ReadCRLs(name string, cas []*x509.Certificate) ([]CRLStatus, error) {
 	f, err := readFile(name)
 	if err != nil {
@@ -77,7 +78,7 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 	h := newHierarchy(cas)
 	for _, ca := range cas {
 		if revoked := h.revokedAtOrAbove(ca, r); revoked != nil {
-			// The id is also stored without the CA's key. A chain from a session ticket or from an older mqedge may lack the keys.
+			// The second entry omits the CA's public key, which a chain from a session ticket or from an older mqedge may lack.
 			id := idOf(ca)
 			r.revokedCAs[id], r.revokedCAs[certificateID{issuer: id.issuer, serial: id.serial}] = revoked, revoked
 		}
@@ -154,31 +155,30 @@ func (r *revocations) addList(list *crl, cas []*x509.Certificate) error {
 	return nil
 }
 
-// verify returns nil if at least one chain is free of revoked certificates, including its CAs. It skips a chain that is a prefix of another
-// chain, because the shorter chain may end just below a revoked CA.
+// verify returns nil if at least one chain is free of revoked certificates, including its CAs. It skips a chain that is a prefix of
+// another: that chain ends at a trusted intermediate, and could hide a revoked CA further up.
 func (r *revocations) verify(chains [][]*x509.Certificate) error {
 	err, ids := errors.New("client certificate was not verified"), idsOf(chains)
 	for i, chain := range ids {
 		if isPrefixOfAnother(chain, ids) {
 			continue
 		}
-		at := r.firstRevoked(chain[0], chain[1:])
-		if at < 0 {
+		pos := r.firstRevoked(chain[0], chain[1:])
+		if pos < 0 {
 			return nil
 		}
-		revoked := cmp.Or(r.revokedCAs[chain[at]], chains[i][at])
+		revoked := cmp.Or(r.revokedCAs[chain[pos]], chains[i][pos])
 		err = fmt.Errorf("%w: %s, serial %x, issued by %s", ErrRevoked, revoked.Subject, revoked.SerialNumber, revoked.Issuer)
 	}
 	return err
 }
 
-// firstRevoked returns the position of the first revoked certificate in a chain, or -1. The leaf is at 0, and cas[at] is the issuer of the
-// certificate at position at.
+// firstRevoked returns the position of the first revoked certificate in a chain, or -1. The chain is leaf, followed by cas.
 func (r *revocations) firstRevoked(leaf certificateID, cas []certificateID) int {
-	for at, id := 0, leaf; ; at, id = at+1, cas[at] {
-		switch last := at == len(cas); {
-		case r.revokedCAs[id] != nil, !last && r.listed(id, cas[at].key):
-			return at
+	for pos, id := 0, leaf; ; pos, id = pos+1, cas[pos] {
+		switch last := pos == len(cas); {
+		case r.revokedCAs[id] != nil, !last && r.listed(id, cas[pos].key): // cas[pos] is the issuer of id.
+			return pos
 		case last:
 			return -1
 		}
@@ -214,16 +214,16 @@ func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 	if !ok {
 		return nil, nil, errMalformed
 	}
-	tbs, signature, ok := readTagged(outer.body, tagSequence)
+	tbs, algorithmAndSignature, ok := readTagged(outer.body, tagSequence)
 	if !ok {
 		return nil, nil, errMalformed
 	}
 
 	// TBSCertList: version?, signature, issuer, thisUpdate, nextUpdate?, revokedCertificates?, [0] extensions?
-	version, body := []byte{tagInteger, 1, 1}, tbs.body // version 2, which only adds extensions to version 1
+	version, body := []byte{tagInteger, 1, 1}, tbs.body // Version 2 (encoded as 1) only adds extensions to version 1.
 	if given, after, ok := readTagged(body, tagInteger); ok {
 		body = after
-		if !bytes.Equal(given.body, []byte{0}) { // version 1 is normally omitted
+		if !bytes.Equal(given.body, []byte{0}) { // Keep any version but 1.
 			version = given.full
 		}
 	}
@@ -245,7 +245,7 @@ func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if withoutEntries, err = sequence(append(withoutEntries, signature...)); err != nil {
+	if withoutEntries, err = sequence(append(withoutEntries, algorithmAndSignature...)); err != nil {
 		return nil, nil, err
 	}
 	parsed, err := x509.ParseRevocationList(withoutEntries)

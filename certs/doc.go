@@ -18,11 +18,11 @@
 //
 //   - A CA certificate for which the file has a renewed certificate with the same name and key, and a CRL for which the file has a later
 //     list of the same CA.
-//   - A certificate that expired more than three weeks ago, if peers can possibly do without it. This applies to all CAs of a file except
-//     the last to expire, and to roots and cross-signatures in a server's chain.
+//   - A certificate that expired more than three weeks ago, if peers may not need it: a root or cross-signature in a server's chain, or a
+//     trusted CA other than the last of its file to expire.
 //   - The CRL of a CA that is no longer accepted.
 //   - All CAs but the last to expire, if an upstream's file has more than 50 CAs. Such a file is probably a copy of the system's roots.
-//   - Everything after the ten earliest expiries of a file, because each device may have its own CA.
+//   - Everything after the ten earliest expiries of a file, which may hold one CA per device.
 //
 // # Session tickets
 //
@@ -41,9 +41,9 @@
 // after an operator has changed the CAs, earlier tickets cannot be decrypted, and their clients do a full handshake. Revocations are
 // checked in VerifyConnection, which every handshake calls. CRLs are not part of the scope, so that a new CRL causes no full handshakes.
 //
-// The scope depends only on the configuration and the content of files. So with [Options].TicketKeysFile, all of this also holds between
-// processes. Whoever can read that file can forge a ticket with any client certificate, so the file needs the same protection as the keys
-// of the client CAs.
+// The scope depends only on the configuration and the content of files. So with [Options].TicketKeysFile, sessions also resume in other
+// processes with the same scope. Whoever can read that file can forge a ticket with any client certificate, so the file needs the same
+// protection as the keys of the client CAs.
 //
 // # Exceptions
 //
@@ -52,8 +52,8 @@
 // itself in VerifyConnection. A store does the same if there are too many client CAs to name in a handshake, or if a client CA has an
 // RSA-PSS key.
 //
-// GODEBUG settings apply to the whole process, so only x509negativeserial=1 is used. A store without Legacy rejects negative serial numbers
-// itself.
+// For Legacy, mqedge sets GODEBUG=x509negativeserial=1. That affects the whole process, so stores without Legacy reject negative serial
+// numbers themselves.
 //
 // The package knows nothing of listeners and configuration files. Callers learn the state of a store from its [Status].
 package certs

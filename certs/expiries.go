@@ -17,23 +17,22 @@ const (
 	maxPrivateCAs = 50
 )
 
-// Values for the parameters named upstream.
+// Values of isForEndpoints.
 const forClients, forEndpoints = false, true
 
 // Expiries lists when the certificates or CRLs of one file expire, the earliest first.
 //
-// Files often contain certificates that nobody needs any more. A certificate is called doubtful if mqedge cannot tell whether it is needed.
-// It is reported until three weeks after its expiry. After that, it is obsolete and no longer reported.
+// Files often contain certificates that nobody needs any more. If mqedge cannot tell whether a certificate is needed, it sets obsoleteAt
+// to three weeks (soonPeriod) after the expiry. An obsolete certificate is no longer reported.
 type Expiries []Expiry
 
 // ChainExpiries returns the expiries of a chain that mqedge presents, which begins with the leaf. Every peer needs the leaf and the
-// intermediate CA that issued it. The other CAs are doubtful, because a peer may have its own copy of the root, or need no cross-signature.
-// upstream means that the chain is presented to endpoints.
-func ChainExpiries(file string, chain []*x509.Certificate, upstream bool) Expiries {
+// intermediate CA that issued it. The other CAs become obsolete, because a peer may have its own root, or need no cross-signature.
+func ChainExpiries(file string, chain []*x509.Certificate, isForEndpoints bool) Expiries {
 	leaf := chain[0]
-	all := Expiries{expiryOf(Certificate, file, leaf, upstream)}
+	all := Expiries{expiryOf(Certificate, file, leaf, isForEndpoints)}
 	for _, ca := range mergeRenewed(chain[1:]) {
-		e := expiryOf(Intermediate, file, ca, upstream)
+		e := expiryOf(Intermediate, file, ca, isForEndpoints)
 		issuedLeaf := bytes.Equal(canonicalName(ca.RawSubject), canonicalName(leaf.RawIssuer))
 		isRoot := bytes.Equal(ca.RawSubject, ca.RawIssuer)
 		if !issuedLeaf || isRoot {
@@ -41,15 +40,15 @@ func ChainExpiries(file string, chain []*x509.Certificate, upstream bool) Expiri
 		}
 		all = append(all, e)
 	}
-	return all.sorted()
+	return all.sortInPlace()
 }
 
 // CAExpiries returns the expiries of a file of CAs. grace is how long mqedge still accepts an expired CA. All CAs but the last to expire
-// are doubtful.
-func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, upstream bool) Expiries {
+// become obsolete.
+func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, isForEndpoints bool) Expiries {
 	var all Expiries
 	for _, ca := range mergeRenewed(cas) {
-		e := expiryOf(CA, file, ca, upstream)
+		e := expiryOf(CA, file, ca, isForEndpoints)
 		e.key, e.grace = keyIDOf(ca), grace
 		e.obsoleteAt = e.End().Add(soonPeriod)
 		all = append(all, e)
@@ -58,8 +57,8 @@ func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, upstr
 		return nil
 	}
 	last := len(all) - 1
-	all.sorted()[last].obsoleteAt = time.Time{}
-	if upstream && len(all) > maxPrivateCAs {
+	all.sortInPlace()[last].obsoleteAt = time.Time{} // Never obsolete.
+	if isForEndpoints && len(all) > maxPrivateCAs {
 		return all[last:]
 	}
 	return all
@@ -83,7 +82,7 @@ func CRLExpiries(file string, lists []CRLStatus, cas []*x509.Certificate, grace 
 	for key, list := range latest {
 		all = append(all, Expiry{What: CRL, File: file, Subject: list.Issuer, NotBefore: list.ThisUpdate, NotAfter: list.NextUpdate, obsoleteAt: acceptedUntil[key]})
 	}
-	return all.sorted()
+	return all.sortInPlace()
 }
 
 // Relevant returns the earliest few expiries that are not obsolete. The caller owns the result.
@@ -97,15 +96,15 @@ func (all Expiries) Relevant(now time.Time) []Expiry {
 	return relevant
 }
 
-func (all Expiries) sorted() Expiries {
+func (all Expiries) sortInPlace() Expiries {
 	slices.SortStableFunc(all, func(a, b Expiry) int {
 		return cmp.Or(a.NotAfter.Compare(b.NotAfter), cmp.Compare(a.Subject, b.Subject))
 	})
 	return all
 }
 
-func expiryOf(what What, file string, cert *x509.Certificate, upstream bool) Expiry {
-	return Expiry{What: what, File: file, Subject: cert.Subject.String(), NotBefore: cert.NotBefore, NotAfter: cert.NotAfter, Upstream: upstream}
+func expiryOf(what What, file string, cert *x509.Certificate, isForEndpoints bool) Expiry {
+	return Expiry{What: what, File: file, Subject: cert.Subject.String(), NotBefore: cert.NotBefore, NotAfter: cert.NotAfter, Upstream: isForEndpoints}
 }
 
 // mergeRenewed merges the certificates that have the same name and key into one copy, from the earliest NotBefore to the latest NotAfter.

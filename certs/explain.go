@@ -125,10 +125,10 @@ var remedies = []struct {
 		"Go cannot parse the client's handshake message. Usually the server name (SNI) is empty or ends with a dot, which Go does not support: configure the name in the client without the dot"},
 	{tlserror.InvalidPrintableString, "Go does not support a PrintableString with characters such as _ or @: issue the certificate again with UTF8String"},
 	{tlserror.ExplicitCurve,
-		"Go does not support explicit curve parameters: convert the key with " + convertECKey("KEY") + ", and issue the certificate again for KEY.new, " +
+		"Go does not support explicit curve parameters: convert the key with " + ecConversionCommand("KEY") + ", and issue the certificate again for KEY.new, " +
 			remedyLibreSSL},
 	{tlserror.CompressedPoint,
-		"Go does not support compressed points: convert the key with " + convertECKey("KEY") + ", and issue the certificate again for KEY.new"},
+		"Go does not support compressed points: convert the key with " + ecConversionCommand("KEY") + ", and issue the certificate again for KEY.new"},
 	{tlserror.UnsupportedKey, "Go supports RSA, ECDSA and Ed25519 keys, but not RSA-PSS or Ed448: issue the certificate again for a supported key"},
 	{tlserror.UnsupportedSignature, "Go does not support the signature algorithm. For RSA-PSS, sign again with -sigopt rsa_pss_saltlen:-1, or without PSS"},
 	{tlserror.MissingExtension, "the client may use only a pre-shared key (TLS-PSK), which Go does not support: give it a certificate, or " + remedyPassThrough},

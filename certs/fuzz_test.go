@@ -63,7 +63,7 @@ func FuzzTicketEntry(f *testing.F) {
 	leaf := testcert.Sign(f, authority, x509.Certificate{}, testcert.NewKey(f).Public())
 	s := newCompactTickets(new(tls.Config), &authorities{certs: []*x509.Certificate{authority.Cert}}, new(clientCertPolicy), "")
 	entry := must.Value(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, authority.Cert}}))(f)
-	f.Add(entry[len(clientEntry):])
+	f.Add(entry[len(compactEntryPrefix):])
 	testfuzz.Fuzz(f, func(t *testing.T, entry []byte) {
 		suite, certs, ok := s.decode(entry, nil, leaf.NotBefore)
 		if ok && (!bytes.HasPrefix(entry, suite) || len(certs) == 0) {

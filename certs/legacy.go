@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// errFIPS means that a store cannot be opened, because FIPS mode forbids [Options].Legacy and [Options].ExpiryGrace.
+// errFIPS means that a [Store] or [ClientStore] cannot be opened, because FIPS mode forbids [Options].Legacy and [Options].ExpiryGrace.
 var errFIPS = errors.New("FIPS mode does not allow legacy algorithms or expired certificates: remove legacy and client_expiry_grace, or remove fips140 from GODEBUG")
 
 // legacyException describes [Options].Legacy in [Status].Exceptions.

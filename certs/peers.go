@@ -13,44 +13,44 @@ var errNegativeSerial = errors.New("x509: negative serial number")
 
 // clientCertPolicy verifies client certificates beyond what crypto/tls does.
 type clientCertPolicy struct {
-	legacy   bool           // The Legacy option is set.
-	verifier *verifier      // nil: crypto/tls verifies
-	revoked  *revocations   // nil without a CRL file
-	keys     map[keyID]bool // The keys of the client CAs.
-	issuers  decodedIssuers // For checking open connections against the CRLs.
+	legacy     bool           // The Legacy option is set.
+	verifier   *verifier      // nil: crypto/tls verifies
+	revoked    *revocations   // nil without a CRL file
+	keys       map[keyID]bool // The keys of the client CAs.
+	chainCache decodedIssuers // For checking open connections against the CRLs.
 }
 
-// trusts reports whether a client CA has that key. r may be nil.
-func (r *clientCertPolicy) trusts(key keyID) bool { return r != nil && r.keys[key] }
+// trusts reports whether a client CA has that key. p may be nil.
+func (p *clientCertPolicy) trusts(key keyID) bool { return p != nil && p.keys[key] }
 
 // verify implements tls.Config.VerifyConnection, which every handshake calls, including those that resume a session.
-func (r *clientCertPolicy) verify(cs tls.ConnectionState) error {
+func (p *clientCertPolicy) verify(cs tls.ConnectionState) error {
 	if len(cs.PeerCertificates) == 0 {
 		return nil
 	}
-	if err := checkSerials(cs.PeerCertificates, r.legacy); err != nil {
+	if err := checkSerials(cs.PeerCertificates, p.legacy); err != nil {
 		return err
 	}
 	chains := cs.VerifiedChains
 	chainsFromTicket := cs.DidResume && len(chains) > 0 // They were verified when the ticket was issued.
-	if r.verifier != nil && !chainsFromTicket {
+	if p.verifier != nil && !chainsFromTicket {
 		var err error
-		if chains, err = r.verifier.verify(cs.PeerCertificates, anyHostName, time.Now()); err != nil {
+		if chains, err = p.verifier.verify(cs.PeerCertificates, anyHostName, time.Now()); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: cs.PeerCertificates, Err: err}
 		}
 	}
-	if r.revoked == nil {
+	if p.revoked == nil {
 		return nil
 	}
-	return r.revoked.verify(chains)
+	return p.revoked.verify(chains)
 }
 
 // grace returns how long certificates are accepted after their expiry.
-func (r *clientCertPolicy) grace() time.Duration {
-	if r.verifier == nil {
+func (p *clientCertPolicy) grace() time.Duration {
+	if p.verifier == nil {
 		return 0
 	}
-	return r.verifier.grace
+	return p.verifier.grace
 }
 
 func checkSerials(certs []*x509.Certificate, legacy bool) error {
@@ -70,9 +70,9 @@ type endpointCertPolicy struct {
 }
 
 // applyTo installs the policy in the configuration of one connection.
-func (r *endpointCertPolicy) applyTo(config *tls.Config) {
+func (p *endpointCertPolicy) applyTo(config *tls.Config) {
 	name := config.ServerName
-	verifier := r.verifier
+	verifier := p.verifier
 	if name == "" { // Leave InsecureSkipVerify off, so that crypto/tls refuses the missing name.
 		verifier = nil
 	}
@@ -81,11 +81,11 @@ func (r *endpointCertPolicy) applyTo(config *tls.Config) {
 		if cs.DidResume { // The certificate was verified in the full handshake, and crypto/tls has checked its expiry.
 			return nil
 		}
-		if err := checkSerials(cs.PeerCertificates, r.legacy); err != nil || verifier == nil {
+		if err := checkSerials(cs.PeerCertificates, p.legacy); err != nil || verifier == nil {
 			return err
 		}
 		presented := cs.PeerCertificates
-		if r.commonName {
+		if p.commonName {
 			presented = append([]*x509.Certificate{withCommonName(presented[0])}, presented[1:]...)
 		}
 		if _, err := verifier.verify(presented, name, time.Now()); err != nil {

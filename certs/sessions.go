@@ -21,10 +21,10 @@ import (
 //   - Any other certificate is stored as a summary of what a resumption checks: subject, serial number and dates. No signature is needed,
 //     because nobody else can create a ticket. On resumption, crypto/tls gets a placeholder certificate that is built from the summary.
 //
-// If the client's [Identity] is not part of the summary, as with a SAN, a second entry stores it.
+// [Identity] selects the certificate field that names the client. If the summary lacks that field, such as a SAN, a second entry stores it.
 //
-// Earlier versions of mqedge cannot restore the certificates. To force them into a full handshake, the cipher suite also moves into the
-// first entry. This version still accepts their tickets.
+// An older mqedge cannot restore the certificates, and must not resume such a session. So the session's cipher suite is set to 0, and the
+// first entry stores the real suite.
 type compactTickets struct {
 	config   *tls.Config                  // has the ticket keys
 	cas      map[[sha256.Size]byte][]byte // the DER of each client CA, by its hash
@@ -32,8 +32,8 @@ type compactTickets struct {
 	identity Identity
 }
 
-// clientEntry is the prefix of the entry in SessionState.Extra, which may have other entries.
-const clientEntry = "mqedge client "
+// compactEntryPrefix marks the entry among others in SessionState.Extra.
+const compactEntryPrefix = "mqedge client "
 
 func newCompactTickets(config *tls.Config, cas *authorities, policy *clientCertPolicy, identity Identity) *compactTickets {
 	s := &compactTickets{config, map[[sha256.Size]byte][]byte{}, policy, identity}
@@ -86,7 +86,7 @@ func (s *compactTickets) shrink(cs tls.ConnectionState, session *tls.SessionStat
 
 // restore returns the session with its certificates, or nil if it cannot be resumed.
 func (s *compactTickets) restore(session *tls.SessionState, now time.Time) *tls.SessionState {
-	i := slices.IndexFunc(session.Extra, func(e []byte) bool { return bytes.HasPrefix(e, []byte(clientEntry)) })
+	i := slices.IndexFunc(session.Extra, func(e []byte) bool { return bytes.HasPrefix(e, []byte(compactEntryPrefix)) })
 	if i < 0 { // not a compact ticket
 		return session
 	}
@@ -94,7 +94,7 @@ func (s *compactTickets) restore(session *tls.SessionState, now time.Time) *tls.
 	if !ok {
 		return nil
 	}
-	suite, certs, ok := s.decode(session.Extra[i][len(clientEntry):], identity, now)
+	suite, certs, ok := s.decode(session.Extra[i][len(compactEntryPrefix):], identity, now)
 	if !ok {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (s *compactTickets) restore(session *tls.SessionState, now time.Time) *tls.
 
 // encode returns the entry for a session: the cipher suite, legacyFlag, and the hash or summary of each certificate of each chain.
 func (s *compactTickets) encode(suite []byte, chains [][]*x509.Certificate) ([]byte, error) {
-	b := cryptobyte.NewBuilder([]byte(clientEntry))
+	b := cryptobyte.NewBuilder([]byte(compactEntryPrefix))
 	b.AddBytes(suite)
 	b.AddUint8(s.legacyFlag())
 	for _, chain := range chains {
@@ -130,7 +130,6 @@ func (s *compactTickets) encode(suite []byte, chains [][]*x509.Certificate) ([]b
 	return b.Bytes()
 }
 
-// legacyFlag is 1 with [Options].Legacy. A ticket with the flag does not resume on a listener without it.
 func (s *compactTickets) legacyFlag() uint8 {
 	if s.policy.legacy {
 		return 1
@@ -140,8 +139,8 @@ func (s *compactTickets) legacyFlag() uint8 {
 
 // decode reverses encode. It returns the cipher suite and the certificate lists as a SessionState encodes them, without expired chains.
 func (s *compactTickets) decode(entry cryptobyte.String, identity []byte, now time.Time) (suite, certs []byte, ok bool) {
-	var legacyFlag uint8
-	if !entry.ReadBytes(&suite, 2) || !entry.ReadUint8(&legacyFlag) || legacyFlag > s.legacyFlag() {
+	var ticketLegacyFlag uint8 // A ticket issued with Options.Legacy (1) does not resume without it (0).
+	if !entry.ReadBytes(&suite, 2) || !entry.ReadUint8(&ticketLegacyFlag) || ticketLegacyFlag > s.legacyFlag() {
 		return nil, nil, false
 	}
 	var leaf []byte
@@ -258,7 +257,7 @@ func summarize(cert *x509.Certificate) ([]byte, error) {
 }
 
 // fromSummary returns the DER of a placeholder certificate with this summary and issuer, and without a key or extensions. The client's
-// identity goes into the signature field, because crypto/tls passes only the certificates from a ticket to the connection.
+// identity goes into the signature field, because a ConnectionState has the session's certificates, but not its Extra.
 func fromSummary(summary, issuer, identity []byte) ([]byte, error) {
 	serial, rest, ok := readTagged(summary, tagInteger)
 	if !ok {

@@ -135,18 +135,18 @@ func TestASessionEndsWithTheFirstCertificateOfItsChain(t *testing.T) {
 		s := newCompactTickets(config, cas, policy, "")
 		entry := must.Value(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))(t)
 		for after, want := range map[time.Duration]bool{-time.Minute: true, grace - time.Minute: true, grace + time.Minute: false} {
-			if _, _, ok := s.decode(entry[len(clientEntry):], nil, leaf.NotAfter.Add(after)); ok != want {
+			if _, _, ok := s.decode(entry[len(compactEntryPrefix):], nil, leaf.NotAfter.Add(after)); ok != want {
 				t.Errorf("grace %v, %v after the expiry: valid: %v", grace, after, ok)
 			}
 		}
 		policy.legacy = true
 		legacy := must.Value(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))(t)
 		policy.legacy = false
-		if _, _, ok := s.decode(legacy[len(clientEntry):], nil, leaf.NotBefore); ok {
+		if _, _, ok := s.decode(legacy[len(compactEntryPrefix):], nil, leaf.NotBefore); ok {
 			t.Error("a session with exceptions is valid where there are none")
 		}
-		for n := range len(entry) - len(clientEntry) {
-			s.decode(entry[len(clientEntry):][:n], nil, leaf.NotBefore) // must not panic
+		for n := range len(entry) - len(compactEntryPrefix) {
+			s.decode(entry[len(compactEntryPrefix):][:n], nil, leaf.NotBefore) // must not panic
 		}
 	}
 }

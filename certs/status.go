@@ -17,10 +17,10 @@ type Status struct {
 	Certificates []CertificateStatus `json:"certificates"`
 	CAs          int                 `json:"cas"` // the number of trusted CAs; 0: none, or the system's
 	CRLs         []CRLStatus         `json:"crls"`
-	Exceptions   []string            `json:"exceptions,omitempty"` // insecure things that the options accept
+	Exceptions   []string            `json:"exceptions,omitempty"` // relaxed checks, such as legacy algorithms
 	LoadedAt     time.Time           `json:"loaded_at"`            // the time of the last successful load
 
-	// Expiries covers the chains, CAs and CRLs in use, except for obsolete ones; see [Expiries]. Most of them are [Fine].
+	// Expiries lists when the chains, CAs and CRLs in use expire, soon or not. [Expiries.Relevant] selects them.
 	Expiries []Expiry `json:"-"`
 
 	// Error is set while the changed files cannot be loaded, and says why. The previous files stay in use.
@@ -41,7 +41,7 @@ type CertificateStatus struct {
 	KeyType   string    `json:"key_type"`
 
 	ChainNotAfter time.Time `json:"chain_not_after,omitzero"` // the earliest end of the leaf and of the certificates that are sent with it
-	Urgency       Urgency   `json:"urgency"`                  // the highest in the chain
+	Urgency       Urgency   `json:"urgency"`                  // of the most pressing expiry in the chain
 }
 
 // CRLStatus describes one list of the CRL file.
@@ -71,7 +71,6 @@ type presentedChain struct {
 	expiries Expiries
 }
 
-// addChain adds a chain's leaf and expiries to the status, with their urgency at the time now.
 func (s *Status) addChain(chain presentedChain, now time.Time) {
 	relevant := chain.expiries.Relevant(now) // never empty, because a leaf does not become obsolete
 	c := chain.leaf
@@ -83,7 +82,7 @@ func (s *Status) addChain(chain presentedChain, now time.Time) {
 	s.Certificates, s.Expiries = append(s.Certificates, c), append(s.Expiries, relevant...)
 }
 
-func newPresentedChain(pair KeyPair, cert *tls.Certificate, upstream bool) presentedChain {
+func newPresentedChain(pair KeyPair, cert *tls.Certificate, isForEndpoints bool) presentedChain {
 	chain, _ := x509.ParseCertificates(slices.Concat(cert.Certificate...)) // Load has parsed them before.
 	leaf := CertificateStatus{
 		CertFile:  pair.CertFile,
@@ -96,7 +95,7 @@ func newPresentedChain(pair KeyPair, cert *tls.Certificate, upstream bool) prese
 		NotAfter:  cert.Leaf.NotAfter,
 		KeyType:   keyType(cert.Leaf.PublicKey),
 	}
-	return presentedChain{cert, leaf, ChainExpiries(pair.CertFile, chain, upstream)}
+	return presentedChain{cert, leaf, ChainExpiries(pair.CertFile, chain, isForEndpoints)}
 }
 
 func allNames(leaf *x509.Certificate) []string {

@@ -30,7 +30,8 @@ func Open(name string, o Options, tickets *Tickets, log *slog.Logger) (*Store, e
 	}
 	s := &Store{options: o, tickets: tickets}
 	if tickets == nil {
-		s.tickets = NewTickets(0)
+		const atDefaultInterval = 0
+		s.tickets = NewTickets(atDefaultInterval)
 	}
 	if o.TicketKeysFile != "" {
 		if err := createSecrets(o.TicketKeysFile); err != nil {
@@ -90,7 +91,8 @@ func (s *Store) Status() Status {
 	return status
 }
 
-// Invalid returns the dates of an expired or not yet valid certificate in the chains for a server name, or nil.
+// Invalid finds an expired or not yet valid certificate in the chains for a server name, or returns nil. It skips long-expired CAs that
+// clients may not need.
 func (s *Store) Invalid(serverName string, now time.Time) *Expiry {
 	m := s.current.Load()
 	for _, chain := range m.chains {
@@ -117,10 +119,10 @@ func (s *Store) LacksName(serverName string) bool {
 // AsksForCertificate reports whether clients are asked for a certificate.
 func (s *Store) AsksForCertificate() bool { return s.options.ClientAuth != None }
 
-// UpdateTicketKeys updates the ticket keys at once. Otherwise only Run updates them.
+// UpdateTicketKeys applies changed ticket keys without waiting for Run.
 func (s *Store) UpdateTicketKeys() { s.refreshTicketKeys(time.Now()) }
 
-// Replace warns if a CA had a CRL in previous, but has none in s. Call it when a reload replaces previous, which may be nil.
+// Replace is called when a reload replaces previous, which may be nil, with s. It only warns if a CA has lost its CRL.
 func (s *Store) Replace(previous *Store) {
 	if previous == nil || s.options.ClientCRLFile == "" {
 		return
@@ -139,7 +141,7 @@ func (s *Store) refreshTicketKeys(now time.Time) {
 // material is the result of loading all files. Only the ticket keys change afterwards.
 type material struct {
 	config                  *tls.Config
-	rsaKeyExchange          *tls.Config       // Replaces config for clients that accept only SHA-1 signatures. May be nil.
+	rsaKeyExchange          *tls.Config       // Signs nothing, for clients that accept only SHA-1 signatures. May be nil.
 	ticketScope             []byte            // The client_auth mode and the CAs. Mixed into the ticket keys, so a change voids old tickets.
 	clientPolicy            *clientCertPolicy // nil without client CAs
 	tickets                 ticketKeys
@@ -176,12 +178,12 @@ func (s *Store) load(log *slog.Logger) (*material, error) {
 		SessionTicketsDisabled: o.NoTickets,
 	}}
 	switch {
-	case len(o.CipherSuites) > 0: // empty but not nil would mean none
+	case len(o.CipherSuites) > 0: // An empty, non-nil list would mean no suites.
 		m.config.CipherSuites = o.CipherSuites
 	case o.Legacy:
 		m.config.CipherSuites = CipherSuites(DefaultSuites, LegacySuites)
 	}
-	if err := m.loadCertificates(s.loadablePairs(o.Certificates), log); err != nil {
+	if err := m.loadCertificates(s.loadablePairs(o.Certificates), log); err != nil { // ACME may not have issued some yet.
 		return nil, err
 	}
 	if err := m.loadClientPolicy(o); err != nil {
@@ -227,7 +229,6 @@ func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
 	return nil
 }
 
-// loadClientPolicy loads the client CAs and CRLs, and sets up the verification of client certificates and their session tickets.
 func (m *material) loadClientPolicy(o Options) error {
 	m.ticketScope = []byte{byte(o.ClientAuth)}
 	if o.ClientCAFile == "" {
@@ -249,7 +250,7 @@ func (m *material) loadClientPolicy(o Options) error {
 		m.config.ClientCAs = cas.pool
 		m.caExpiries = CAExpiries(o.ClientCAFile, cas.certs, o.ExpiryGrace, forClients)
 		if lastToExpire := len(m.caExpiries) - 1; lastToExpire >= 0 {
-			m.caExpiries[lastToExpire].required = o.ClientAuth == Require
+			m.caExpiries[lastToExpire].required = o.ClientAuth == Require // Its expiry then locks all clients out.
 		}
 		m.ticketScope = append(m.ticketScope, cas.digest()...)
 	}
@@ -264,7 +265,7 @@ func (m *material) loadClientPolicy(o Options) error {
 		}
 	}
 	if o.ClientAuth != None {
-		compact := newCompactTickets(m.config, cas, policy, o.Identity)
+		compact := newCompactTickets(m.config, cas, policy, o.Identity) // Tickets without whole certificates.
 		m.config.WrapSession, m.config.UnwrapSession = compact.wrap, compact.unwrap
 	}
 	if o.ClientCRLFile == "" {

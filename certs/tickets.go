@@ -17,12 +17,11 @@ const (
 // Tickets holds the keys that encrypt the session tickets of one listener. Pass it to each [Store] of that listener, across reloads.
 // Then sessions resume across stores, unless the new store has other rules for client certificates.
 //
-// The newest key encrypts tickets; it and the two before it decrypt them. With the default rotation of 12 hours a ticket is valid for at
-// least 24 hours, and no key is kept for more than 36. The keys are only in memory.
+// There are two kinds of keys:
+//   - Own keys are random, and only in memory. The newest three are kept, so by default a ticket lasts 24 to 36 hours.
+//   - Shared keys are derived from [SharedSecrets], and are the same on all mqedge instances that have a listener of this name.
 //
-// Those keys are random, and are called the listener's own keys. With [SharedSecrets], Tickets also derives shared keys, which are the same
-// on all mqedge instances that have a listener of this name. If there is a shared key for the current [TicketPeriod], it encrypts instead
-// of the newest own key. The own keys always decrypt.
+// All keys decrypt tickets. The shared key for the current [TicketPeriod] encrypts them if there is one, and otherwise the newest own key.
 type Tickets struct {
 	interval time.Duration
 	listener string
@@ -31,7 +30,7 @@ type Tickets struct {
 	mu         sync.Mutex
 	ownKeys    [][32]byte // newest first
 	rotated    time.Time
-	generation uint64 // Incremented whenever allKeys is rebuilt. 0 forces a rebuild.
+	generation uint64 // Counts the rebuilds of allKeys, so that a Store notices them. 0 forces a rebuild.
 
 	secrets *[]SharedSecret // the secrets that allKeys was built from
 	period  int64           // the period that allKeys was built for
@@ -117,7 +116,7 @@ func (t *Tickets) at(now time.Time) ([][32]byte, uint64) {
 	return t.allKeys, t.generation
 }
 
-// merged returns the own and the shared keys, the encrypting one first.
+// merged returns the value for allKeys.
 func (t *Tickets) merged(secrets *[]SharedSecret, period int64) [][32]byte {
 	if secrets == nil {
 		return t.ownKeys
@@ -134,7 +133,7 @@ func newKey() (key [32]byte) {
 	return key
 }
 
-// bindKeys derives keys from a scope (the client_auth mode and the CAs), so that a ticket cannot be decrypted in a different scope.
+// bindKeys mixes a scope (the client_auth mode and the CAs) into each key, so that a ticket cannot be decrypted in a different scope.
 func bindKeys(keys [][32]byte, scope []byte) [][32]byte {
 	bound := make([][32]byte, len(keys))
 	for i, key := range keys {

@@ -23,9 +23,8 @@ var errPSSKey = errors.New("an RSA-PSS key")
 
 const remedyLibreSSL = "or, with the LibreSSL of macOS, create a new key and certificate with -pkeyopt ec_param_enc:named_curve"
 
-// convertECKey returns the openssl command that writes an EC key in the only form that Go reads. With LibreSSL the command cannot find the
-// curve's name, so remedyLibreSSL gives an alternative.
-func convertECKey(name string) string {
+// ecConversionCommand returns a command that converts an EC key for Go. LibreSSL cannot find the curve's name; see remedyLibreSSL.
+func ecConversionCommand(name string) string {
 	return fmt.Sprintf("openssl ec -in %s -param_enc named_curve -conv_form uncompressed -out %s", shellword.Path(name), shellword.Path(name+".new"))
 }
 
@@ -35,7 +34,7 @@ func (f file) checkKeyForm(der []byte) error {
 	case isPrivateKey(der):
 		return nil
 	case bytes.Contains(der, []byte(oidPrimeField)):
-		return fmt.Errorf("%s has explicit curve parameters, which Go does not support: convert it with %s, %s", f.name, convertECKey(f.name), remedyLibreSSL)
+		return fmt.Errorf("%s has explicit curve parameters, which Go does not support: convert it with %s, %s", f.name, ecConversionCommand(f.name), remedyLibreSSL)
 	case bytes.Contains(der, []byte(oidRSAPSS)):
 		return fmt.Errorf("%s is %w: %s", f.name, errPSSKey, remedyPSSKey)
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // CheckClientUsage returns an error with a remedy if the extended key usage of a chain excludes client authentication. Servers apply
-// a CA's usage to the certificates below it, so the leaf's issuers are checked too. Unrelated certificates in the file are not.
+// a CA's usage to the certificates below it, so the leaf's issuers are checked too.
 func CheckClientUsage(file string, chain []*x509.Certificate) error {
 	for i, cert := range chain {
 		what := "the certificate"

@@ -78,7 +78,7 @@ func (v *verifier) verify(presented []*x509.Certificate, name string, now time.T
 	case relaxedErr == nil:
 		return chains, nil
 	case errors.As(relaxedErr, &x509.UnknownAuthorityError{}) && slices.ContainsFunc(presented, hasUnsupportedSignature):
-		return nil, cmp.Or(checkIssuerKeys(presented, issuers), err) // Only the first error names the algorithm.
+		return nil, cmp.Or(checkIssuerKeys(presented, issuers), err) // Unlike relaxedErr, err names the algorithm.
 	}
 	return nil, cmp.Or(checkIssuerKeys(presented, issuers), v.explain(relaxedErr))
 }
