@@ -24,11 +24,11 @@ type Peers interface {
 	// Claim asks for the exclusive right to order a certificate. ok is false while another edge has it. Claim first passes the other edges'
 	// certificates to [Certificate.Accept]. The right ends with release, or after some minutes.
 	Claim(ctx context.Context, id string) (release func(), ok bool)
-	// Answer shares all pending challenges of the certificate, each with its answer, so that any edge can respond to the CA.
+	// Answer publishes the certificate's pending challenges, so that any edge can respond to the CA. A [Challenge] includes its answer.
 	Answer(id string, challenges []Challenge) error
-	// Series returns the recent orders of the certificate, as any edge has last shared them.
+	// Series returns the history of recent orders that the edges share. It determines the pause between orders.
 	Series(id string) Series
-	// ShareSeries tells the other edges about the recent orders of the certificate.
+	// ShareSeries sends that history to the other edges.
 	ShareSeries(id string, s Series)
 }
 
@@ -42,18 +42,18 @@ type Certificate struct {
 	wakeup  chan struct{} // Makes Run take its next step at once.
 
 	// These are only used by Run.
-	watcher          *watch.Watcher
-	advice           advice    // When the CA suggests renewing.
-	lastSeen         *bundle   // The current certificate at the previous step.
-	failures         int       // Consecutive failed attempts.
-	retryAt          time.Time // The end of the backoff after a failure.
-	caRetryAt        time.Time // The end of the CA's Retry-After.
-	ownSeries        Series    // The recent orders, as this process last saved them.
-	retryRequestedAt time.Time // The time of New, or of the last Retry.
-	loggedPauseEnd   time.Time // The end of the last pause between orders that was logged.
+	watcher            *watch.Watcher
+	advice             advice    // When the CA suggests renewing.
+	lastSeen           *bundle   // The current certificate at the previous step.
+	failures           int       // Consecutive failed attempts.
+	retryAt            time.Time // The end of the backoff after a failure.
+	caRetryAt          time.Time // The end of the CA's Retry-After.
+	ownSeries          Series    // The recent orders, as this process last saved them.
+	retryRequestedAt   time.Time // The time of New or the last Retry. It shortens the pause after an earlier failed order.
+	loggedPostponement time.Time // When the last logged postponement ends.
 
 	mu             sync.Mutex
-	current        *bundle // The content of the file, or nil.
+	current        *bundle // The key and chain in the file, or nil.
 	status         Status
 	retryRequested bool      // Set by Retry.
 	deletedCutoff  time.Time // Set when the file is deleted, so that peers cannot restore a certificate ordered before this time.
@@ -86,11 +86,11 @@ func (c *Certificate) Run(ctx context.Context) {
 	defer watching.Wait()
 	watching.Go(func() { c.watchChallengeFile(ctx) })
 	for {
-		pause := max(c.step(ctx), 0)
+		wait := max(c.step(ctx), 0)
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-time.After(wait):
 		case <-c.wakeup:
 		}
 	}
@@ -142,13 +142,13 @@ func (c *Certificate) schedule(ctx context.Context, current *bundle) time.Time {
 		c.askWhenToRenew(ctx, current)
 		due = renewal(current.leaf, c.advice.window)
 		if cutoff := c.replacementCutoff(); current.ordered.Before(cutoff) {
-			due = cutoff // An operator has asked for a new certificate.
+			due = cutoff // An operator has touched replaceFile, or deleted the certificate's file.
 		}
 	}
 	now, pauseEnds := time.Now(), c.orderPauseEnd(current)
 	postponed := now.After(due) && now.After(c.retryAt) && now.Before(pauseEnds)
-	if postponed && !pauseEnds.Equal(c.loggedPauseEnd) {
-		c.loggedPauseEnd = pauseEnds
+	if postponed && !pauseEnds.Equal(c.loggedPostponement) {
+		c.loggedPostponement = pauseEnds
 		c.log.Warn("certificate order postponed, because several orders were placed recently", "names", c.options.Names, "next_try", pauseEnds.Sub(now).Round(time.Second))
 	}
 	at := slices.MaxFunc([]time.Time{due, c.retryAt, pauseEnds}, time.Time.Compare)
@@ -180,13 +180,13 @@ func (c *Certificate) renew(ctx context.Context, previous *bundle) {
 		return // the process ends
 	}
 	if earlier := c.Status().Error; errors.Is(err, errTooManyOrders) && earlier != "" {
-		err = errors.New(earlier) // The earlier error names the cause, which the ACME library drops when it repeats an order.
+		err = errors.New(earlier) // Repeats of a failed order have hit mqedge's own limit, which hides the real cause.
 	}
 	if err != nil {
 		c.recordFailure(explain(err), o.client.retryAfter())
 		return
 	}
-	c.ownSeries.Failed = false
+	c.ownSeries.Failed = false // The latest order has succeeded.
 	if err := c.saveSeries(c.ownSeries); err != nil {
 		c.log.Warn("cannot record that the certificate order succeeded", "names", c.options.Names, "error", err)
 	}

@@ -38,19 +38,18 @@ func pauseAfter(orders int) time.Duration {
 	return retryDelay(orders - 1)
 }
 
-// next returns the earliest time of the next order. expires is when the current certificate expires, or zero without a certificate.
-//
-// operatorWaits means that an operator has asked for the order, for example by a reload.
+// next returns the earliest time of the next order. The pause is shortened, but not below minPause, if an operator has asked for the order
+// or the current certificate expires soon. expires is zero without a certificate.
 func (s Series) next(expires time.Time, operatorWaits bool) time.Time {
 	pause := pauseAfter(s.Count)
 	linearPause := time.Duration(max(s.Count-2, 1)) * time.Minute // 1 minute after the third order, 2 after the fourth.
-	shortPause := min(pause, linearPause)
+	minPause := min(pause, linearPause)
 	switch {
 	case operatorWaits:
-		pause = shortPause
+		pause = minPause
 	case expires.After(s.Last): // Leave time to renew the certificate before it expires.
 		twoThirdsOfTimeLeft := expires.Sub(s.Last) / 3 * 2
-		pause = max(min(pause, twoThirdsOfTimeLeft), shortPause)
+		pause = max(min(pause, twoThirdsOfTimeLeft), minPause)
 	}
 	return s.Last.Add(pause)
 }
@@ -60,19 +59,19 @@ func (s Series) withOrder(now time.Time) Series {
 	if now.Sub(s.Last) > 2*max(pauseAfter(s.Count+1), burstTime) {
 		s = Series{First: now}
 	}
-	const countOfLongestPause = len(retryDelays) + 1
-	return Series{Count: min(s.Count+1, countOfLongestPause), First: s.First, Last: now, Failed: true}
+	const maxCount = len(retryDelays) + 1 // The pause stops growing here.
+	return Series{Count: min(s.Count+1, maxCount), First: s.First, Last: now, Failed: true}
 }
 
 // series returns the latest series that this process, the state directory or the other edges know.
 func (c *Certificate) series() Series {
 	var saved Series
 	if data, err := os.ReadFile(c.options.path(".orders")); err == nil && json.Unmarshal(data, &saved) != nil {
-		saved = Series{} // The next order replaces the file.
+		saved = Series{} // The file is damaged. The next order replaces it.
 	}
 	var latest Series
 	for _, s := range []Series{c.ownSeries, saved, c.peers.Series(c.id)} {
-		later := s.Last.After(latest.Last) || s.Last.Equal(latest.Last) && !s.Failed
+		later := s.Last.After(latest.Last) || s.Last.Equal(latest.Last) && !s.Failed // For the same order, success is the later news.
 		if later && time.Until(s.Last) < maxClockAhead {
 			latest = s
 		}
@@ -104,8 +103,8 @@ func (c *Certificate) orderPauseEnd(current *bundle) time.Time {
 	return s.next(expires, operatorWaits)
 }
 
-// countRepeat counts an order that the ACME library repeats by itself, with another challenge type or after a server error. It enforces
-// burstOrders. After burstTime, repeats are no longer counted, so that each attempt can try all challenge types.
+// countRepeat counts an order that the ACME library repeats by itself, with another challenge type or after a server error. It does so only
+// within burstTime of a series' first order. Otherwise a long series would forbid all repeats, leaving challenge types untried.
 func (c *Certificate) countRepeat() error {
 	now := time.Now()
 	switch {
