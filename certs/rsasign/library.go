@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-// system is the library of this process. It is loaded on first use, so that an edge without RSA keys spends no memory on it.
+// system loads OpenSSL's libcrypto on first use, so that a process without RSA keys spends no memory on it.
 var system = sync.OnceValue(func() *library {
 	if fips140.Enabled() { // Private keys must stay inside Go's validated module.
 		return &library{status: Status{Signer: "Go in FIPS mode"}}
