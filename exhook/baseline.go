@@ -14,7 +14,7 @@ type baseline struct {
 func (b *baseline) delayOf(s sample) time.Duration {
 	shortest, accepted := &b.shortest[s.hook], &b.accepted[s.hook]
 	switch {
-	case s.expired: // The call timed out. Its real duration is unknown, so it must not change the baseline.
+	case s.expiredAtProvider: // The call timed out. Its real duration is unknown, so it must not change the baseline.
 		b.latestDelay = s.took - *shortest - *accepted
 	case *shortest == 0: // The hook's first call. Assume that it has queued as long as the previous call of any hook.
 		*shortest = max(s.took-b.latestDelay, 1)
@@ -34,5 +34,4 @@ func (b *baseline) accept(delay time.Duration) {
 	}
 }
 
-// reset forgets the delays that were accepted.
 func (b *baseline) reset() { clear(b.accepted[:]) }

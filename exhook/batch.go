@@ -28,29 +28,30 @@ type PassedNotifications struct {
 type SavedNotification struct {
 	Header       int // index into Headers
 	Message      []byte
-	Acknowledged int64 // Unix time in nanoseconds
+	Acknowledged int64 // When mqedge acknowledged it, in Unix nanoseconds.
 	Attempts     int
 }
 
-// hold says which notifications must not be sent, because of an upgrade.
-type hold struct {
+// upgradeHold says which notifications must not be sent, because of an upgrade.
+type upgradeHold struct {
 	// Set in the next process:
-	all     bool                  // The previous process may have notifications for any client.
-	clients map[balancer.Key]bool // It still has some for these clients.
+	allClients bool                  // The previous process may have notifications for any client.
+	clients    map[balancer.Key]bool // It still has some for these clients.
 
 	// Set in the previous process:
 	handedOver bool // The next process sends all notifications.
 }
 
-func (h *hold) applies(client balancer.Key) bool { return h.all || h.handedOver || h.clients[client] }
+func (h *upgradeHold) applies(client balancer.Key) bool {
+	return h.allClients || h.handedOver || h.clients[client]
+}
 
-// maxBatchBytes is the size at which a batch is complete.
 const maxBatchBytes = 4 << 20
 
 // takeBatch removes a batch for the next process, and stops deliveries in this process.
-func (ns *notificationQueue) takeBatch() PassedNotifications {
-	ns.hold.handedOver = true
-	batch := PassedNotifications{AllPending: ns.hold.all}
+func (ns *notificationSender) takeBatch() PassedNotifications {
+	ns.upgradeHold.handedOver = true
+	batch := PassedNotifications{AllPending: ns.upgradeHold.allClients}
 	headers := make(map[*grpcrelay.Header]int)
 	size := 0
 	for _, q := range ns.byClient {
@@ -61,7 +62,7 @@ func (ns *notificationQueue) takeBatch() PassedNotifications {
 				headers[n.header] = len(batch.Headers)
 				batch.Headers = append(batch.Headers, n.header.Save())
 			}
-			batch.Notifications = append(batch.Notifications, SavedNotification{headers[n.header], slices.Clone(n.message), n.acknowledgedAt, n.attempts})
+			batch.Notifications = append(batch.Notifications, SavedNotification{headers[n.header], slices.Clone(n.message), n.acknowledgedAt, n.countedFailures})
 			size += len(n.message) + notificationOverhead
 			*next = n.next
 			ns.release(n)
@@ -69,31 +70,31 @@ func (ns *notificationQueue) takeBatch() PassedNotifications {
 		switch {
 		case q.first == nil:
 			delete(ns.byClient, q.key)
-		case q.first.next == nil: // Only one notification is left.
+		case q.first.next == nil: // The batch may have taken q.last.
 			q.last = q.first
 		}
 	}
-	batch.Pending = slices.AppendSeq(slices.Collect(maps.Keys(ns.byClient)), maps.Keys(ns.hold.clients))
+	batch.Pending = slices.AppendSeq(slices.Collect(maps.Keys(ns.byClient)), maps.Keys(ns.upgradeHold.clients))
 	slices.Sort(batch.Pending)
 	ns.rebuildLists()
 	return batch
 }
 
 // returnBatch undoes takeBatch.
-func (ns *notificationQueue) returnBatch(batch PassedNotifications) {
-	ns.hold.handedOver = false
+func (ns *notificationSender) returnBatch(batch PassedNotifications) {
+	ns.upgradeHold.handedOver = false
 	ns.merge(batch)
 }
 
-// addBatch receives a batch in the next process. pending has the clients of batch.Pending.
-func (ns *notificationQueue) addBatch(batch PassedNotifications, pending map[balancer.Key]bool) {
-	ns.hold.all, ns.hold.clients = batch.AllPending, pending
+// addBatch receives a batch in the next process. pending is batch.Pending as a set, built outside the event loop.
+func (ns *notificationSender) addBatch(batch PassedNotifications, pending map[balancer.Key]bool) {
+	ns.upgradeHold.allClients, ns.upgradeHold.clients = batch.AllPending, pending
 	ns.merge(batch)
 }
 
 // merge inserts a batch into the clients' queues, in the order of acknowledgement. Appending is not enough: EMQX may have had connections
-// to both processes at once, so their notifications can interleave. The queue's limits do not apply, because nothing may be dropped.
-func (ns *notificationQueue) merge(batch PassedNotifications) {
+// to both processes at once, so their notifications can interleave. Size limits do not apply, because nothing may be dropped.
+func (ns *notificationSender) merge(batch PassedNotifications) {
 	headers := make([]*grpcrelay.Header, len(batch.Headers))
 	for i, h := range batch.Headers {
 		headers[i] = grpcrelay.NewHeader(h.Path, h.Fields...)
@@ -104,7 +105,7 @@ func (ns *notificationQueue) merge(batch PassedNotifications) {
 		m, _ := hook.ParseMethod(headers[s.Header].Path()) // the previous process has checked it and the message
 		ns.memory.Add(len(s.Message) + notificationOverhead)
 		n := ns.newNotification(headers[s.Header], m, s.Message)
-		n.attempts, n.acknowledgedAt = s.Attempts, s.Acknowledged
+		n.countedFailures, n.acknowledgedAt = s.Attempts, s.Acknowledged
 		if q == nil || q.key != n.key {
 			q = ns.queueOf(n.key)
 			at = q.firstWaiting()
@@ -130,7 +131,7 @@ func (q *clientQueue) firstWaiting() **notification {
 }
 
 // rebuildLists rebuilds ns.ready and ns.paused after queues were added or removed. tick decides which queues are ready.
-func (ns *notificationQueue) rebuildLists() {
+func (ns *notificationSender) rebuildLists() {
 	ns.ready, ns.paused = queueList{}, nil
 	for _, q := range ns.byClient {
 		q.next = nil

@@ -19,19 +19,19 @@ type dispatcher struct {
 	nodes         *nodeRegistry
 	providers     *providerSet
 	loader        *loader
-	notifications *notificationQueue
+	notifications *notificationSender
 	longCalls     *longCalls
-	afterTurn     func()
+	afterTurn     func() // Runs after each iteration of the event loop.
 
-	calls           int // in progress
-	waiting         [numPriorities]callQueue
-	lastGroupServed priority   // Priorities take turns for their minimum share of the capacity; see shares.go.
-	multiHookLogins bool       // A CONNACK waits for several hooks besides authentication.
-	lateLogins      lateLogins // The logins whose previous call has expired.
-	freeCalls       []*call
-	endedCalls      []*call // They move to freeCalls in EndTurn.
-	scratch         []byte  // Buffer for the responses of Hooks.OnFailure.
-	refusalLoggedAt time.Time
+	calls             int // in progress
+	waiting           [numPriorities]callQueue
+	lastGroupTried    priority   // The round-robin position of sendGuaranteedShares.
+	sessionQueueFirst bool       // Selects the order of the queues; see servingOrder.
+	lateLogins        lateLogins // Lowers the priority of MQTT logins in which a hook has timed out.
+	freeCalls         []*call
+	endedCalls        []*call // They move to freeCalls in EndTurn.
+	scratch           []byte  // Buffer for the responses of Hooks.OnFailure.
+	refusalLoggedAt   time.Time
 }
 
 // call is the state of a client's call, from dispatcher.Call to dispatcher.Ended.
@@ -68,15 +68,15 @@ type attempt struct {
 	call           *call
 	provider       *provider
 	lease          balancer.Lease
-	sentAs         hook.Version
+	sentVersion    hook.Version
 	inFlightAtSend int           // The provider's hook calls in flight when it was sent, including itself.
-	sentAfter      time.Duration // The age of the call when it was sent. Only set if the call may be hedged.
+	ageAtSend      time.Duration // The age of the call when it was sent. Only set if the call may be hedged.
 }
 
 // Call implements grpcrelay.Handler.
 func (d *dispatcher) Call(rpc *grpcrelay.Call) {
-	if d.providers.retryQueues {
-		d.sendWaiting(untilFull) // Queued calls go before this new call.
+	if d.providers.shouldRetryQueues {
+		d.sendWaiting(untilProvidersFull) // Queued calls go before this new call.
 	}
 	d.providers.tickPacer.RequestTick() // An idle upstream ticks slowly.
 	c := d.newCall(rpc)
@@ -92,6 +92,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 		return
 	}
 	c.method, _ = hook.ParseMethod(rpc.Method())
+	// The request exceeds a size or memory limit. refuse sends a fallback, which OnProviderLoaded and OnProviderUnloaded lack.
 	if rpc.Refused() != "" && c.method.Hook.Class() != hook.Loading {
 		d.refuse(c)
 		return
@@ -121,17 +122,17 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	if c.node != nil {
 		d.nodes.hookCalled(c.node, rpc.Source())
 	}
-	if d.rules.hideTakeovers && hook.ReportsTakeover(c.hook, rpc.Message()) {
+	if d.rules.hideTakeovers && hook.ReportsTakeover(c.hook, rpc.Message()) { // The MQTT client would wrongly look offline.
 		rpc.Reply([]byte(hook.EmptySuccess))
 		return
 	}
-	if d.rules.earlyAck[c.hook] {
+	if d.rules.earlyAck[c.hook] { // Acknowledge now, and deliver later.
 		d.notifications.add(rpc.Header(), c.method, rpc.Message())
 		rpc.Reply([]byte(hook.EmptySuccess))
 		return
 	}
 	c.key, c.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
-	c.priority = d.lateLogins.priorityOf(c.key, c.hook, d.multiHookLogins)
+	c.priority = d.lateLogins.priorityOf(c.key, c.hook, d.sessionQueueFirst)
 	if d.rules.timeout > 0 {
 		rpc.SetTimer(d.rules.timeout)
 	}
@@ -171,7 +172,7 @@ func (d *dispatcher) dispatch(c *call) {
 			c.rpc.Reply([]byte(reply))
 			return
 		case c.code != codes.OK:
-			d.failOrRecheck(c)
+			d.failOrCheckForOutage(c)
 			return
 		default:
 			d.failOrFallBack(c, codes.Unavailable, noProvider)
@@ -187,7 +188,7 @@ func (d *dispatcher) enqueue(c *call) bool {
 		return false
 	}
 	q.push(c)
-	c.rpc.Hold() // The client must not get a failed attempt's status.
+	c.rpc.Hold() // If an attempt has just failed, grpcrelay must not relay its status.
 	return true
 }
 
@@ -198,10 +199,10 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 		a = &c.attempts[1]
 	}
 	p.beginCall(&c.requirements)
-	*a = attempt{call: c, provider: p, lease: lease, sentAs: p.versions.negotiatedFor(c.version), inFlightAtSend: p.hookCallsInFlight}
+	*a = attempt{call: c, provider: p, lease: lease, sentVersion: p.versions.negotiatedFor(c.version), inFlightAtSend: p.hookCallsInFlight}
 	o := grpcrelay.ForwardOptions{Data: a}
-	if c.isHook() && a.sentAs != c.method.Version {
-		o.Path = hook.Method{Version: a.sentAs, Hook: c.hook}.Path()
+	if c.isHook() && a.sentVersion != c.method.Version {
+		o.Path = hook.Method{Version: a.sentVersion, Hook: c.hook}.Path()
 	}
 	if err := c.rpc.Forward(p.conn, o); err != nil {
 		d.providers.endCall(p, &c.requirements)
@@ -213,13 +214,13 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 		}
 		return false
 	}
-	c.sends.counted++
+	c.sends.countedSends++
 	if c.mayBeStream {
 		c.rpc.SetTimer(longAfter)
 	}
 	if !c.hedged && idempotent(c.hook) {
 		if c.hedgeAfter = d.hedgeDelay(c, p); c.hedgeAfter > 0 {
-			a.sentAfter = c.rpc.Took()
+			a.ageAtSend = c.rpc.Took()
 			d.setTimer(c, c.hedgeAfter)
 		}
 	}
@@ -254,7 +255,7 @@ func (d *dispatcher) TimerExpired(rpc *grpcrelay.Call) {
 		return
 	}
 	if c.hook == hook.ProviderLoaded {
-		d.loader.timerExpired(rpc)
+		d.loader.stopWaitingForProviders(rpc)
 		return
 	}
 	if t := d.rules.timeout; t > 0 && rpc.Took() >= t {
@@ -300,7 +301,8 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	if c.queued {
 		d.waiting[c.priority].remove(c)
 	}
-	// An expiry after queueing indicates overload. For hooks, failOrFallBack handles this, because a fallback may turn an expiry into OK.
+	// A queued call has expired, so the other old calls probably will too. For hooks, failOrFallBack switches the order, because a
+	// fallback response would look like a success here.
 	if c.wasQueued && !c.isHook() && c.ranOutOfTime(e) {
 		d.waiting[c.priority].switchToNewestFirst()
 		d.stats.expiredNonHooks.Add(1)
@@ -312,10 +314,10 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	d.endedCalls = append(d.endedCalls, c)
 }
 
-// EndTurn implements grpcrelay.Handler. After each iteration of the event loop, it sends queued calls and recycles those that have ended.
+// EndTurn implements grpcrelay.Handler. It sends queued calls and recycles those that have ended.
 func (d *dispatcher) EndTurn() {
-	if d.providers.retryQueues {
-		d.sendWaiting(untilFull)
+	if d.providers.shouldRetryQueues {
+		d.sendWaiting(untilProvidersFull)
 	}
 	for i, c := range d.endedCalls {
 		*c = call{requirements: requirements{tried: c.tried[:0]}}

@@ -68,7 +68,7 @@ func (u *Upstream) collect(out chan<- prometheus.Metric) {
 	for reason, n := range clientErrors {
 		out <- prometheus.MustNewConstMetric(clientErrorsDesc, prometheus.CounterValue, float64(n), u.name, reason)
 	}
-	if !u.hooksAware {
+	if !u.handlesHooks {
 		return
 	}
 	for _, h := range status.Hooks {

@@ -15,10 +15,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// This file keeps one HTTP/2 connection open to each provider (hook server), and reconnects with backoff. Each dial takes a lease from the
-// balancer's pool, and the lease's outcome tells the pool about the provider's health. A *grpcrelay.Provider is one connection.
+// This file keeps one HTTP/2 connection (a *grpcrelay.Provider) open to each provider, which logs call a hook server or an endpoint. Each
+// dial takes a lease from the balancer's pool, and the lease's outcome tells the pool about the provider's health.
 
-// healthUnchanged ends a lease without counting as a success or a failure.
+// healthUnchanged is the pool's neutral outcome: despite its name, Broken does not count as a failure.
 const healthUnchanged = balancer.Broken
 
 // dialRequest asks [Upstream.Run] to dial a provider, because the event loop must not block.
@@ -28,18 +28,19 @@ type dialRequest struct {
 	settings *Settings // The settings at the time of the request.
 }
 
-// maintainConnection dials a provider when its backoff has passed, and gracefully closes a connection whose :authority is outdated.
+// maintainConnection reports whether a provider's connection is ready and has the configured :authority. If not, it dials after the
+// backoff, or gracefully closes the outdated connection.
 func (s *providerSet) maintainConnection(p *provider, now time.Time) (usable bool) {
 	s.shortenBackoff(p, now)
 	switch {
-	case p.conn == nil && !now.Before(p.dialAt):
+	case p.conn == nil && !now.Before(p.nextDialAt):
 		s.connect(p)
 	case !p.ready:
 		return false
 	case s.authorityChanged(p):
 		p.conn.Drain() // The new :authority may lead to another server, which needs OnProviderLoaded first.
 	default:
-		p.settings = s.rules.Settings
+		p.settings = s.rules.Settings // The connection is valid for these too.
 		return true
 	}
 	return false
@@ -93,8 +94,8 @@ const maxUrgentBackoff = 400 * time.Millisecond
 // shortenBackoff applies maxUrgentBackoff to the provider's next dial and to its retries of OnProviderLoaded.
 func (s *providerSet) shortenBackoff(p *provider, now time.Time) {
 	latest := now.Add(maxUrgentBackoff)
-	if p.conn == nil && p.dialAt.After(latest) && !s.replaceable(p) {
-		p.dialAt = latest
+	if p.conn == nil && p.nextDialAt.After(latest) && !s.replaceable(p) {
+		p.nextDialAt = latest
 	}
 	for i := range p.hookLoads {
 		if l := &p.hookLoads[i]; l.state == loadFailed && l.retryAt.After(latest) && !s.replaceable(p) {
@@ -111,8 +112,8 @@ func (s *providerSet) replaceable(p *provider) bool {
 			return false
 		}
 		for v := hook.V1; v <= hook.V3; v++ {
-			hooksDiffer := p.hasRegistered(v) && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec)
-			onlyOtherNeedsConversion := p.speaksNatively(v) && other.versions.isSubstitute(v)
+			hooksDiffer := p.hasRegisteredHooks(v) && !slices.EqualFunc(p.hookSpecs[v], other.hookSpecs[v], sameSpec)
+			onlyOtherNeedsConversion := p.speaksNatively(v) && other.versions.needsConversion(v)
 			if hooksDiffer || onlyOtherNeedsConversion {
 				return false
 			}
@@ -131,8 +132,8 @@ func (s *providerSet) connectionOpened(d dialRequest, conn *grpcrelay.Provider, 
 		conn.Close()
 		return
 	}
-	p.conn, p.ready, p.nodesLoaded, p.lease, p.dialTime = conn, false, false, d.lease, took
-	p.settings, p.used = d.settings, false
+	p.conn, p.ready, p.hookLoadsDone, p.lease, p.dialDuration = conn, false, false, d.lease, took
+	p.settings, p.connUsed = d.settings, false
 }
 
 func (s *providerSet) dialFailed(d dialRequest, err error) {
@@ -168,18 +169,18 @@ func (s *providerSet) connectionChanged(p *provider, conn *grpcrelay.Provider) (
 
 func (s *providerSet) markReady(p *provider) {
 	p.ready, p.readyChangedAt, p.err = true, time.Now(), nil
-	p.lease.Established(p.dialTime)
+	p.lease.Established(p.dialDuration)
 	p.lease.Done(healthUnchanged) // Established has reported the success.
-	if !p.renewing {              // A reconnect after GOAWAY is not logged: nginx sends GOAWAY every 1,000 calls.
+	if !p.redialsAfterGoAway {    // GOAWAY is routine: an nginx in front of the provider sends it every 1,000 calls.
 		s.log.add(slog.LevelInfo, "connected to a hook server", "endpoint", p.addr)
 	}
-	p.renewing = false
+	p.redialsAfterGoAway = false
 }
 
 // handleDisconnect reports the end of a connection to the pool, and reconnects: at once after GOAWAY, and otherwise with backoff.
 func (s *providerSet) handleDisconnect(p *provider, conn *grpcrelay.Provider) {
 	lasted, wasReady := time.Since(p.readyChangedAt), p.ready
-	p.conn, p.ready, p.nodesLoaded = nil, false, false
+	p.conn, p.ready, p.hookLoadsDone = nil, false, false
 	clear(p.hookLoads)
 	clear(p.unimplemented)
 	err := conn.Err()
@@ -201,15 +202,15 @@ func (s *providerSet) handleDisconnect(p *provider, conn *grpcrelay.Provider) {
 		}
 	}
 	if graceful {
-		err = errGoAway
+		err = errReadableGoAway
 	}
 	if !wasReady {
 		s.backOff(p, err)
 		return
 	}
 	p.readyChangedAt = time.Now()
-	if graceful && (p.used || lasted > renewAfter) {
-		p.renewing, p.dialAttempts, p.dialAt = true, 0, p.readyChangedAt
+	if graceful && (p.connUsed || lasted > renewAfter) {
+		p.redialsAfterGoAway, p.dialAttempts, p.nextDialAt = true, 0, p.readyChangedAt
 		s.connect(p)
 		return
 	}
@@ -224,7 +225,7 @@ func (s *providerSet) logLost(p *provider, err error) {
 	s.log.add(slog.LevelInfo, "lost the connection to a provider", "endpoint", p.addr, "reason", err.Error())
 }
 
-var errGoAway = errors.New("the hook server closed the connection gracefully (GOAWAY)")
+var errReadableGoAway = errors.New("the hook server closed the connection gracefully (GOAWAY)")
 
 const (
 	// stableAfter is how long a connection must have lasted for the backoff to be reset.
@@ -236,9 +237,9 @@ const (
 
 // backOff schedules the next dial, with exponential backoff and jitter.
 func (s *providerSet) backOff(p *provider, err error) {
-	if p.renewing {
-		p.renewing = false
-		s.logLost(p, errGoAway)
+	if p.redialsAfterGoAway {
+		p.redialsAfterGoAway = false
+		s.logLost(p, errReadableGoAway)
 	}
 	p.err = err
 	const first, longest = 100 * time.Millisecond, 5 * time.Second
@@ -248,7 +249,7 @@ func (s *providerSet) backOff(p *provider, err error) {
 		backoff /= 2
 	}
 	p.dialAttempts++
-	p.dialAt = time.Now().Add(backoff/2 + rand.N(backoff/2))
+	p.nextDialAt = time.Now().Add(backoff/2 + rand.N(backoff/2))
 	if p.dialAttempts == warnAtAttempt {
 		s.log.add(slog.LevelWarn, "cannot connect to a hook server", "endpoint", p.addr, "reason", fmt.Sprint(err))
 	}

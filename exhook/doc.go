@@ -16,8 +16,8 @@
 //     the call afterwards. See unload.go.
 //   - Every other call goes to one provider that has registered the call's hook. If no provider has registered the hook, EMQX gets a
 //     neutral response at once. See pick.go.
-//   - A call is converted between the protocol versions v2 and v3 if no provider of the call's own version can take it. See versions.go and
-//     substitutes.go.
+//   - EMQX 5.9 changed ExHook from v2 to v3. A call is converted to the other version if no provider that speaks its version can take it.
+//     See versions.go and substitutes.go.
 //   - If no provider responds, EMQX gets the response that the operator has chosen with on_failure. See result.go.
 //   - A call whose response EMQX ignores, such as client.connected, can be acknowledged at once and delivered later. Such a call is a
 //     notification. See notifications.go and redelivery.go.
@@ -35,10 +35,9 @@
 //
 // # Overload
 //
-// Each provider has an automatic limit on its calls in flight (limit.go). A provider that is merely slow is not limited. The limit starts
-// when most of its authentications, authorizations and message.publish calls miss their deadlines (expire). It is set so that a call waits
-// at most about 250 ms inside the provider. For example, if the work takes 50 ms, a call takes at most about 300 ms. The limit is lifted
-// when it has held back no call for 5 s.
+// Each provider has an automatic limit on its calls in flight (limit.go). The limit is off until most of the provider's authentications,
+// authorizations and message.publish calls expire, that is, miss their deadlines. It then keeps the wait inside the provider below about
+// 250 ms. It is lifted when it has held back no call for 5 s.
 //
 // Calls that exceed the automatic limit or the endpoint's max_connections wait in queues (priority.go). The queues are served in the order
 // of this table. Each queue also has a guaranteed share of a provider's limit, so that a full queue cannot starve the queues below it
@@ -49,18 +48,16 @@
 //	authenticate  client.authenticate                                    1/4, together with session and connect
 //	session       the hooks between the authentication and the CONNACK   see authenticate
 //	connect       client.connect                                         see authenticate
-//	late_logins   the next call of a login whose last call has expired   none
+//	late_logins   the next call of a login in which a call has expired   none
 //	publish       message.publish and message.ingress                    1/3
 //	events        all other hooks                                        1/10
 //	early_ack     notifications                                          1/10
 //
-// For example, a provider with a limit of 60 gets up to 20 message.publish calls at a time, however many logins wait. A login whose call
-// has expired has either been refused, or its device is about to give up. Its next call waits in late_logins, so that the call takes no
-// capacity from logins that can still succeed.
+// A login is the series of hook calls for one MQTT CONNECT. If one of them expires, the login has been refused, or its device is about to
+// give up. So late_logins keeps its next call from taking capacity from logins that can still succeed.
 //
-// The session queue is served first if the providers register two or more of client.connect, session.created, client.connected and
-// client.connack. Each of these calls that expires delays the CONNACK by a whole timeout. With several such delays, the device would give
-// up on a login that the providers have already authenticated.
+// The order has one exception. A CONNACK waits for client.connect, session.created, client.connected and client.connack. If the providers
+// register two or more of these, their timeouts could add up until an authenticated device gives up. The session queue then goes first.
 //
 // A slow authentication or authorization can also be sent to a second provider (hedge.go). That provider must have spare capacity, and its
 // usual response time must be below two thirds of the time that the call has already waited. Without this rule, a hook that is slow at all
@@ -71,8 +68,8 @@
 // A provider that hangs is ejected at its third timeout in a row. When the provider responds again, it is on trial: it gets one call at a
 // time until ten calls have succeeded (trial.go).
 //
-// A provider that fails OnProviderLoaded is retried with exponential backoff up to 30 s (load.go). If no other provider can replace it,
-// each node's OnProviderLoaded is retried roughly twice a second, because calls are waiting (connection.go). UNIMPLEMENTED counts as such
-// a failure, and never as "this provider wants no hooks". A proxy responds with UNIMPLEMENTED while it has no route to the provider, and
-// skipping that provider could let clients in without a password check.
+// A provider that fails OnProviderLoaded is retried with exponential backoff up to 30 s (load.go). If no working provider has the same
+// hooks, each node's OnProviderLoaded is retried roughly twice a second, because calls are waiting (connection.go). UNIMPLEMENTED counts as
+// such a failure, and never as "this provider wants no hooks". A proxy responds with UNIMPLEMENTED while it has no route to the provider,
+// and skipping that provider could let clients in without a password check.
 package exhook

@@ -22,7 +22,7 @@ func (s *providerSet) syncDrains() {
 // enable records the end of a drain. It cancels the backoffs for dialling and for OnProviderLoaded, because calls may now wait for the
 // provider; see mayBeReadySoon.
 func (p *provider) enable(now time.Time) {
-	p.enabledAt, p.dialAt, p.dialAttempts = now, now, 0
+	p.enabledAt, p.nextDialAt, p.dialAttempts = now, now, 0
 	for i := range p.hookLoads {
 		p.hookLoads[i].retryAt = now
 	}

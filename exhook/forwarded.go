@@ -19,16 +19,16 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	// A call is safe to repeat if the provider has not processed it. grpcrelay sets o.Unprocessed when it knows that, and two more cases
 	// are added here:
 	//   - o.Abandoned: the provider cancelled the call while shutting down. Python's grpcio does that to calls that it has not started.
-	//     gRPC does not guarantee it, so Hooks.RetryCancelled can be turned off.
+	//     gRPC does not guarantee it, so the setting RetryCancelled can turn this case off.
 	//   - The provider may not implement the ExHook version in which the call was sent.
 	if o.Abandoned && c.isHook() && d.rules.Hooks.RetryCancelled {
 		o.Unprocessed = true
 	}
 	var check versionCheck
-	// checkVersion also needs to see successes, because they confirm the version.
-	versionMayBeWrong := o.FromProvider && d.loader.checkVersion(rpc.Now(), p, &c.requirements, a.sentAs, o.Code)
+	// Successes are passed in too, because they confirm the version.
+	versionMayBeWrong := o.FromProvider && d.loader.suspectWrongVersion(rpc.Now(), p, &c.requirements, a.sentVersion, o.Code)
 	if versionMayBeWrong {
-		o.Unprocessed, check = true, versionCheck{provider: p, sentAs: a.sentAs}
+		o.Unprocessed, check = true, versionCheck{provider: p, sentVersion: a.sentVersion}
 	}
 
 	res := d.classify(c, p, &o)
@@ -37,7 +37,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 
 	switch {
 	case rpc.Answered() || o.Cancelled || o.ResponseStarted:
-		// It is too late to change what the client gets. (Cancelled means that mqedge ended the attempt.)
+		// It is too late to change what the client gets. (o.Cancelled: by mqedge, not by the provider.)
 	case res.kind == resultOK:
 		c.hasWinner, c.winnerTook = true, o.Took // If the call went to two providers, classify needs these for the other attempt.
 	default:
@@ -50,16 +50,16 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 func (d *dispatcher) recordAttempt(a *attempt, o *grpcrelay.Outcome, res *result) {
 	c, p := a.call, a.provider
 	if c.isHook() {
-		p.measure(c.rpc.Now(), sample{hook: c.hook, load: a.inFlightAtSend, took: o.Took, timeout: d.totalTimeout(c)}, *res)
+		p.recordDuration(c.rpc.Now(), sample{hook: c.hook, load: a.inFlightAtSend, took: o.Took, timeout: d.totalTimeout(c)}, *res)
 	} else if res.kind == resultOK {
 		p.responseTimes[hook.None].answeredAt = c.rpc.Now() // The duration is not recorded, because the call may be a stream.
 	}
 	redacted := res.redacted(d.rules, c.method, c.rpc.Message())
-	p.record(c.hook, redacted, o.Took, &a.lease)
+	p.recordHealth(c.hook, redacted, o.Took, &a.lease)
 	// Operators see every error status for a hook. Other services may use errors as normal responses.
 	hookError := res.kind != resultOK && res.fromProvider && c.isHook()
 	if res.failed() || hookError {
-		d.providers.recordFailure(p, c.rpc.Method(), redacted)
+		d.providers.reportFailure(p, c.rpc.Method(), redacted)
 	}
 }
 
@@ -69,10 +69,10 @@ func (d *dispatcher) prepareRetry(c *call, p *provider, o *grpcrelay.Outcome, re
 	f := failedSend{cause: causeOf(c.hook, o, res), code: res.code, hook: c.hook, retries: d.rules.Retries}
 	f.failedTrial = p.trial.active && res.failed()
 	if f.cause == causeUnimplemented { // Providers may offer different services, so this status does not become that of the call.
-		f.replaceable = d.providers.markUnimplemented(p, c.path)
+		f.hasOtherProvider = d.providers.markUnimplemented(p, c.path)
 	} else {
 		c.code, c.text = res.code, res.text
-		f.replaceable = f.cause == causeRefused && d.providers.replaceable(p)
+		f.hasOtherProvider = f.cause == causeRefused && d.providers.replaceable(p)
 	}
 	var next retryDecision
 	if c.sends, next = decideRetry(c.sends, f); next.avoid {
@@ -85,7 +85,7 @@ func (d *dispatcher) prepareRetry(c *call, p *provider, o *grpcrelay.Outcome, re
 func (d *dispatcher) retryOrFail(c *call, kind resultKind, mayRetry bool, check versionCheck) {
 	switch {
 	case kind == resultRejected && d.rules.onFailure[c.hook] == hook.Deny:
-		// The error status blames the request. Send the configured fallback "deny" instead, or EMQX would still publish a message.
+		// The provider has rejected the request, as with INVALID_ARGUMENT. Send "deny", because EMQX may publish a message after an error.
 		d.failOrFallBack(c, c.code, c.text)
 	case c.rpc.InFlight() > 0:
 		c.rpc.Hold() // The call was hedged, and its other attempt may still succeed.
@@ -93,9 +93,10 @@ func (d *dispatcher) retryOrFail(c *call, kind resultKind, mayRetry bool, check 
 		d.awaitVersionCheck(c, check)
 	case mayRetry:
 		d.dispatch(c)
-	case kind == resultRejected, !c.isHook():
-		// grpcrelay passes the status on. Only hooks have a fallback, and it could admit a client that was rejected with UNAUTHENTICATED.
+	case kind == resultRejected, // A fallback could admit a client that the provider has rejected with UNAUTHENTICATED.
+		!c.isHook(): // Only hooks have a fallback.
+		// grpcrelay passes the status on.
 	default:
-		d.failOrRecheck(c)
+		d.failOrCheckForOutage(c)
 	}
 }

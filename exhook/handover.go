@@ -14,7 +14,7 @@ import (
 
 // State encodes the known hooks and EMQX nodes for the next process. It is nil if the upstream does not handle hooks, or if ctx ends first.
 func (u *Upstream) State(ctx context.Context) []byte {
-	if !u.hooksAware {
+	if !u.handlesHooks {
 		return nil
 	}
 	content, _ := query(ctx, u, func() []byte {
@@ -38,13 +38,13 @@ func (u *Upstream) TakeNotifications() PassedNotifications {
 	return batch
 }
 
-// KeepNotifications undoes TakeNotifications for a batch that the next process has not received. The upstream resumes its deliveries.
+// KeepNotifications puts back a batch from TakeNotifications that the next process has not received. The upstream resumes its deliveries.
 func (u *Upstream) KeepNotifications(batch PassedNotifications) {
 	u.do(func() { u.notifications.returnBatch(batch) })
 }
 
-// AddNotifications adds a batch from the previous process. Deliveries are held back only for the MQTT clients that the batch marks as
-// pending, because more may follow for them.
+// AddNotifications adds a batch from the previous process. That process may still have older notifications for the MQTT clients in
+// batch.Pending (all clients, with AllPending), so deliveries for these clients wait, to stay in order.
 func (u *Upstream) AddNotifications(batch PassedNotifications) {
 	pending := make(map[balancer.Key]bool, len(batch.Pending))
 	for _, client := range batch.Pending {
@@ -53,11 +53,11 @@ func (u *Upstream) AddNotifications(batch PassedNotifications) {
 	u.do(func() { u.notifications.addBatch(batch, pending) })
 }
 
-// NodesOf returns the unconfirmed EMQX nodes of a connection: they were just sent their list of hooks, and have called none yet. The next
-// process must keep watching them, because a close now suggests that the list came too late. Call NodesOf in the event loop.
+// NodesOf returns the EMQX nodes that were just sent their list of hooks on conn, and have called none yet. The next process must keep
+// watching conn: a node that closes it may have timed out, and so lack its hooks. Call NodesOf in the event loop.
 func (u *Upstream) NodesOf(conn *grpcrelay.Client) (nodes []hook.Loaded) {
 	for _, n := range u.nodes.all {
-		if n.loadConn == conn {
+		if n.watchedConn == conn {
 			nodes = append(nodes, n.saved())
 		}
 	}
@@ -66,19 +66,19 @@ func (u *Upstream) NodesOf(conn *grpcrelay.Client) (nodes []hook.Loaded) {
 
 // AdoptNodes restores the result of NodesOf in the next process. It must be called in the event loop.
 func (u *Upstream) AdoptNodes(conn *grpcrelay.Client, nodes []hook.Loaded) {
-	if !u.hooksAware {
+	if !u.handlesHooks {
 		return
 	}
 	for _, saved := range nodes {
-		u.loader.restoreNode(saved) // it may have loaded its hooks during the upgrade
+		u.loader.restoreNode(saved) // This process may not know the node yet.
 		if n := u.nodes.byName[saved.Version][saved.Broker.Node]; n != nil && n.hookState == HooksUnconfirmed {
-			n.loadConn = conn
+			n.watchedConn = conn
 		}
 	}
 }
 
-// AwaitUnloads waits until providers have responded to every OnProviderUnloaded, or ctx ends. Otherwise the node's next
-// OnProviderLoaded, sent by the next process, could reach a provider first.
+// AwaitUnloads waits until providers have responded to every OnProviderUnloaded, or ctx ends. Otherwise the next process could send
+// them a later OnProviderLoaded of the same EMQX node first.
 func (u *Upstream) AwaitUnloads(ctx context.Context) {
 	u.await(ctx, func() bool { return !u.providers.unloading() })
 }

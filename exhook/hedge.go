@@ -11,8 +11,8 @@ import (
 // hedgeRetry is the interval at which a hedge is tried again while no provider can take it.
 const hedgeRetry = 50 * time.Millisecond
 
-// hedgeDelay returns how long p may take before the call is hedged, or 0 for never. While p is on [trial], that is, being tested after an
-// ejection, its calls are hedged even if Hooks.HedgeAfter is not set.
+// hedgeDelay returns how long p may take before the call is hedged, or 0 for never. A provider on [trial] has failed recently and may
+// still be broken, so its calls are hedged even without Hooks.HedgeAfter.
 func (d *dispatcher) hedgeDelay(c *call, p *provider) time.Duration {
 	if d.rules.hedgeAfter > 0 || !p.trial.active {
 		return d.rules.hedgeAfter
@@ -33,12 +33,12 @@ func (d *dispatcher) hedge(c *call) {
 	if first.call == nil {
 		first = &c.attempts[1]
 	}
-	atProviderFor := c.rpc.Took() - first.sentAfter
-	sentAt := time.Now().Add(-atProviderFor)
-	clearlyLater := sentAt.Add(c.hedgeAfter / 2)
+	attemptAge := c.rpc.Took() - first.ageAtSend // Took is the call's age.
+	sentAt := time.Now().Add(-attemptAge)
+	wellAfterSend := sentAt.Add(c.hedgeAfter / 2)
 	tried := len(c.tried) // The unsuitable providers are added to c.tried temporarily, so that pick skips them.
 	for _, p := range d.providers.all {
-		if p == first.provider || !p.wouldHaveAnswered(c.hook, time.Since(sentAt)) || !p.takesHedge(clearlyLater) {
+		if p == first.provider || !p.wouldHaveAnswered(c.hook, time.Since(sentAt)) || !p.takesHedge(wellAfterSend) {
 			c.tried = append(c.tried, p.id)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 // Finished calls are measured in batches, called rounds. A call's delay is its time beyond the [baseline], the provider's normal response
 // time. One slow call proves nothing, but a queue delays every call. So the smallest delay in a [round] counts as the queueing time.
 //
-// A round with more queueing time than tolerated is congested. The limit then computes the load at which the queue would be short, by
-// Little's law: load = throughput × response time. It does not aim for an empty queue, because the provider's workers would then be idle.
+// A round with too much queueing time, normally over 250 ms, is congested. The limit then aims for a short queue, because an empty one
+// would leave workers idle. loadFor converts the desired response time to a load, by Little's law: load = throughput × response time.
 //
 // A delay can be harmless, so the limit is enforced only once calls expire. Until then, no call for which EMQX waits is held back.
 type limit struct {
@@ -32,13 +32,14 @@ type limit struct {
 }
 
 const (
-	initialLimit = 24 // A single-threaded provider that takes 1 s per call still answers this many within deliveryTimeout.
+	// initialLimit lets a single-threaded provider that takes 1 s per call answer acknowledged calls before they time out (30 s).
+	initialLimit = 24
 	minLimit     = 2
 	// minGrowth is the factor by which the limit stays ahead of a load that causes no queue.
 	minGrowth = 1.25
 	// liftAfter is how long a limit stays enforced without holding back any call.
 	liftAfter = 5 * time.Second
-	// throughputDropFactor is the threshold of [limit.throughputFell]. Random variation is smaller, even if others use the provider too.
+	// A fall in throughput by throughputDropFactor exceeds random variation, even if others use the provider too.
 	throughputDropFactor = 4
 	// harmlessAfter is how long a delay must have done no harm to count as the provider's normal time.
 	harmlessAfter = 30 * time.Second
@@ -46,11 +47,11 @@ const (
 
 // sample is a call that a provider has answered, or that has expired there.
 type sample struct {
-	hook    hook.Hook
-	load    int // The hook calls in flight when it was sent, including itself.
-	took    time.Duration
-	timeout time.Duration // The call's total time from arrival to expiry.
-	expired bool
+	hook              hook.Hook
+	load              int // The hook calls in flight when it was sent, including itself.
+	took              time.Duration
+	timeout           time.Duration // The call's total time from arrival to expiry.
+	expiredAtProvider bool
 }
 
 // add records a call, and adjusts the limit if that completes a round.
@@ -92,6 +93,7 @@ func (l *limit) adjust(now time.Time, m measurement) {
 // congested reports whether the latest round has found a queue.
 func (l *limit) congested() bool { return l.onset.load > 0 }
 
+// showsQueueing is like congested, but one delayed call, the latest, is enough.
 func (l *limit) showsQueueing() bool { return l.congested() || l.base.latestDelay > toleratedDelay }
 
 // showsOverload reports whether a queue has made most calls expire. A mere pause of the provider does that too, but suddenly and briefly,
@@ -101,13 +103,14 @@ func (l *limit) showsOverload(m measurement) bool {
 		return false
 	}
 	beganGradually := !l.onset.mostExpired
-	outlastsOneCall := m.began.Sub(l.onset.began) > m.took
+	outlastsOneCall := m.began.Sub(l.onset.began) > m.took // took is the average response time.
 	return beganGradually || outlastsOneCall
 }
 
 // grow raises the limit after a round without a queue. After congestion, it restores the earlier throughput in one step.
 func (l *limit) grow(m measurement) {
-	possible := max(m.loadFor(m.workTime()+m.tolerance()), m.load*minGrowth)
+	loadAtToleratedDelay := m.loadFor(m.workTime() + m.tolerance())
+	possible := max(loadAtToleratedDelay, m.load*minGrowth)
 	if l.congested() {
 		possible = max(possible, l.onset.loadFor(m.workTime()))
 	}

@@ -50,13 +50,13 @@ const (
 
 func (s loadState) hasResult() bool { return s > loadInFlight }
 
-// loadState returns the state of a node's OnProviderLoaded at the provider. A node that is unknown or has unloaded its hooks has no such
-// load. Its hook calls wait for the other nodes' loads instead.
+// loadState returns the state of a node's OnProviderLoaded at the provider. An unknown or unloaded node has no load of its own. It gets
+// loadSucceeded once the other nodes' loads have ended, and loadInFlight until then.
 func (p *provider) loadState(n *node) loadState {
 	switch {
 	case n != nil && !n.dropped() && !n.unloaded():
 		return p.hookLoads[n.slot].state
-	case p.nodesLoaded:
+	case p.hookLoadsDone:
 		return loadSucceeded
 	}
 	return loadInFlight
@@ -75,12 +75,12 @@ func (s *providerSet) allLackVersionOf(n *node) bool {
 // handleProviderLoaded sends EMQX's OnProviderLoaded to every provider. answerLoad responds to EMQX later.
 func (l *loader) handleProviderLoaded(rpc *grpcrelay.Call, v hook.Version) {
 	request := slices.Clone(rpc.Message())
-	b, ok := hook.ParseLoaded(request)
+	broker, ok := hook.ParseLoaded(request)
 	if !ok {
 		rpc.Fail(codes.InvalidArgument, "the request is not a valid OnProviderLoaded request")
 		return
 	}
-	n := l.nodes.addLoading(rpc, v, b, request)
+	n := l.nodes.addLoadingNode(rpc, v, broker, request)
 	l.pending[rpc] = &incomingLoad{node: n}
 	wait := shortWait
 	if left, ok := rpc.TimeLeft(); ok {
@@ -98,7 +98,6 @@ func (l *loader) restoreNode(saved hook.Loaded) {
 	}
 }
 
-// sendLoadToAll sends a node's OnProviderLoaded to all connected providers.
 func (l *loader) sendLoadToAll(n *node) {
 	for _, p := range l.providers.all {
 		if p.ready && p.hookLoads[n.slot].state != loadInFlight {
@@ -107,25 +106,25 @@ func (l *loader) sendLoadToAll(n *node) {
 	}
 }
 
-// sendDueLoads sends a provider each node's OnProviderLoaded that is unsent or due for a retry.
+// sendDueLoads sends a provider its pending unloads, and then each load that is unsent or due for a retry.
 func (l *loader) sendDueLoads(p *provider, now time.Time) {
 	l.sendUnloads(p, now)
-	loaded := true
+	allDone := true
 	for _, n := range l.nodes.all {
 		entry := &p.hookLoads[n.slot]
 		if !n.unloaded() && (entry.state == loadNotSent || entry.state == loadFailed && !now.Before(entry.retryAt)) {
 			l.sendLoad(p, n)
 		}
-		loaded = loaded && (entry.state.hasResult() || n.unloaded())
+		allDone = allDone && (entry.state.hasResult() || n.unloaded())
 	}
-	p.nodesLoaded = p.nodesLoaded || loaded
+	p.hookLoadsDone = p.hookLoadsDone || allDone
 }
 
 // reloadAll sends every OnProviderLoaded again.
 func (l *loader) reloadAll() {
 	for _, p := range l.providers.all {
 		clear(p.hookLoads)
-		p.nodesLoaded = false
+		p.hookLoadsDone = false
 		if p.ready {
 			l.sendDueLoads(p, time.Now())
 		}
@@ -161,7 +160,7 @@ func (l *loader) callIn(p *provider, m hook.Method, request []byte, done func(gr
 
 // handleLoadResponse handles a provider's response to OnProviderLoaded, which was sent in the offered version.
 func (l *loader) handleLoadResponse(p *provider, n *node, offered hook.Version, r grpcrelay.Response) {
-	version := l.rules.preferredVersion(n.version)
+	preferred := l.rules.preferredVersion(n.version) // exhook.call_as, or else the node's version. Hooks are stored under it.
 	var specs []hook.Spec
 	var err error
 	if r.Code == codes.OK {
@@ -171,9 +170,9 @@ func (l *loader) handleLoadResponse(p *provider, n *node, offered hook.Version, 
 	}
 	if r.Code == codes.OK {
 		p.hookLoads[n.slot] = outgoingLoad{state: loadSucceeded}
-		l.recordVersion(p, version, offered)
-		specs = n.broker.Complete(specs, p.specs[version]) // Keep a hook that the provider omits only for old EMQX releases.
-		l.recordHooks(p, version, specs)
+		l.recordVersion(p, preferred, offered)
+		specs = n.broker.Complete(specs, p.hookSpecs[preferred]) // The response for an old node must not remove newer nodes' hooks.
+		l.recordHooks(p, preferred, specs)
 	} else {
 		l.handleLoadFailure(p, n, r)
 	}
@@ -207,12 +206,11 @@ func (l *loader) handleLoadFailure(p *provider, n *node, r grpcrelay.Response) {
 	}
 }
 
-// recordHooks records which hooks a provider has registered for a version.
 func (l *loader) recordHooks(p *provider, version hook.Version, specs []hook.Spec) {
-	if p.hasRegistered(version) && slices.EqualFunc(p.specs[version], specs, sameSpec) {
+	if p.hasRegisteredHooks(version) && slices.EqualFunc(p.hookSpecs[version], specs, sameSpec) {
 		return
 	}
-	p.wantedHooks[version], p.specs[version] = hook.NewInterest(p.versions.negotiatedFor(version), specs), specs
+	p.wantedHooks[version], p.hookSpecs[version] = hook.NewInterest(p.versions.negotiatedFor(version), specs), specs
 	_, warnings := hook.Merge(p.versions.negotiatedFor(version), []hook.Answer{{Provider: p.addr, Specs: specs}})
 	for _, w := range warnings {
 		l.log.add(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", w.Provider, "hook", w.Hook, "reason", w.Text)
@@ -247,12 +245,12 @@ func (l *loader) doneWaiting(pending *incomingLoad) bool {
 	return true
 }
 
-func (l *loader) timerExpired(rpc *grpcrelay.Call) {
+func (l *loader) stopWaitingForProviders(rpc *grpcrelay.Call) {
 	l.pending[rpc].waitOver = true
 	l.answerLoad(rpc, beforeDeadline)
 }
 
-const atDeadline, beforeDeadline = true, false
+const atDeadline, beforeDeadline = true, false // EMQX's deadline, for answerLoad.
 
 // answerLoad sends EMQX the list of hooks. If no hooks are known, the call keeps waiting, or fails if it is at its deadline.
 func (l *loader) answerLoad(rpc *grpcrelay.Call, deadlineReached bool) {

@@ -34,33 +34,33 @@ const (
 
 // The values of node.problem.
 const (
-	noAnswer       = "no hook server answered OnProviderLoaded, and no hooks are remembered or configured: start a hook server, or list the hooks under exhook.hooks"
-	answeredLate   = "OnProviderLoaded was not answered in time"
-	connectionLost = "the connection was lost, or EMQX gave up, before OnProviderLoaded was answered"
-	answerLost     = "EMQX closed the connection right after the answer to OnProviderLoaded, and has called no hook since"
-	unloadedHooks  = "it has unloaded its hooks: its exhook is disabled, or it has stopped"
-	noHooks        = "no hook server registers a hook that EMQX knows, and no hooks are configured: list them under exhook.hooks"
+	noAnswer          = "no hook server answered OnProviderLoaded, and no hooks are remembered or configured: start a hook server, or list the hooks under exhook.hooks"
+	answeredLate      = "OnProviderLoaded was not answered in time"
+	connectionLost    = "the connection was lost, or EMQX gave up, before OnProviderLoaded was answered"
+	closedAfterAnswer = "EMQX closed the connection right after the answer to OnProviderLoaded, and has called no hook since"
+	unloadedHooks     = "it has unloaded its hooks: its exhook is disabled, or it has stopped"
+	emptyHookList     = "no hook server registers a hook that EMQX knows, and no hooks are configured: list them under exhook.hooks"
 )
 
 // loadEnded updates a node's state when its OnProviderLoaded ends. Only then is it known whether EMQX can have received the response.
 func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, failureReason string) {
-	if n.loadCall != rpc {
+	if n.loadInProgress != rpc {
 		return // the node has sent another one since
 	}
-	n.loadCall = nil
+	n.loadInProgress = nil
 	switch {
 	case e.Cancelled:
 		r.setHooksMissing(n, connectionLost)
 	case e.Code != codes.OK:
 		r.setHooksMissing(n, cmp.Or(failureReason, answeredLate))
 	case len(n.sentHooks) == 0:
-		r.setHooksMissing(n, noHooks)
+		r.setHooksMissing(n, emptyHookList)
 	default:
-		r.setHooks(n, HooksUnconfirmed, "")
+		r.setHookState(n, HooksUnconfirmed, "")
 		// Watch the connection until the node calls a hook. A nameless node (old EMQX) is not watched, because its hook calls cannot be
 		// matched to it.
 		if n.broker.Node != "" {
-			n.loadConn = rpc.Client()
+			n.watchedConn = rpc.Client()
 		}
 	}
 }
@@ -70,30 +70,29 @@ func (r *nodeRegistry) hookCalled(n *node, source netip.Addr) {
 	n.calls.Add(1)
 	n.lastCallTick, n.source = r.ticks, source
 	if n.hookState != HooksLoaded && !n.unloaded() {
-		r.setHooks(n, HooksLoaded, "")
+		r.setHookState(n, HooksLoaded, "")
 	}
 }
 
-// recordUnload records an OnProviderUnloaded.
 func (r *nodeRegistry) recordUnload(n *node, source netip.Addr) {
-	n.unloadedAt, n.source, n.loadCall = time.Now(), source, nil
+	n.unloadedAt, n.source, n.loadInProgress = time.Now(), source, nil
 	n.sentHooks = nil // It may load other hooks through another mqedge process.
-	r.setHooks(n, HooksMissing, unloadedHooks)
+	r.setHookState(n, HooksMissing, unloadedHooks)
 }
 
 func (r *nodeRegistry) setHooksMissing(n *node, problem string) {
 	if n.hookState != HooksMissing || n.problem != problem {
 		r.log.add(slog.LevelError, "an EMQX node runs without its hooks and may accept every client", "node", n.broker.Node, "reason", problem)
 	}
-	r.setHooks(n, HooksMissing, problem)
+	r.setHookState(n, HooksMissing, problem)
 }
 
-func (r *nodeRegistry) setHooks(n *node, state NodeHooks, problem string) {
+func (r *nodeRegistry) setHookState(n *node, state NodeHooks, problem string) {
 	if n.hookState == HooksMissing && state != HooksMissing {
 		r.log.add(slog.LevelInfo, "an EMQX node has loaded its hooks", "node", n.broker.Node)
 	}
 	changed := problem != n.problem
-	n.hookState, n.problem, n.hookStateSeenAt, n.loadConn, n.stopped = state, problem, time.Now(), nil, false
+	n.hookState, n.problem, n.hookStateSeenAt, n.watchedConn, n.stopped = state, problem, time.Now(), nil, false
 	if changed {
 		r.hooksChanged = true
 		r.stateChanged()
@@ -107,30 +106,30 @@ func (r *nodeRegistry) tick(now time.Time) {
 		longUnseen := now.Sub(n.hookStateSeenAt) > forgetMissingAfter && now.Sub(n.ranWithoutHooksAt) > forgetMissingAfter
 		switch {
 		case n.hookState == HooksLoaded && n.lastCallTick == r.ticks-1:
-			// The node has called a hook since the previous tick. It may have unloaded its hooks through another mqedge process, and calls
-			// still arrive for lateCallWindow after an unload. So this proves only that the node had its hooks that long ago.
+			// The node has called a hook since the previous tick. The time is backdated, because calls still arrive for lateCallWindow
+			// after an unload, which may have gone to another mqedge process.
 			if proven := now.Add(-lateCallWindow); proven.After(n.hookStateSeenAt) {
 				n.hookStateSeenAt = proven
 			}
-		case n.loadConn != nil && now.Sub(n.hookStateSeenAt) > closeWatchTime:
-			n.loadConn = nil
-		case n.loadConn != nil && n.loadConn.ClosedByPeer():
-			r.setHooksMissing(n, answerLost)
-		case n.hookState == HooksMissing && longUnseen && n.loadCall == nil:
+		case n.watchedConn != nil && now.Sub(n.hookStateSeenAt) > closeWatchTime:
+			n.watchedConn = nil
+		case n.watchedConn != nil && n.watchedConn.ClosedByPeer():
+			r.setHooksMissing(n, closedAfterAnswer)
+		case n.hookState == HooksMissing && longUnseen && n.loadInProgress == nil:
 			r.log.add(slog.LevelWarn, "forgetting an EMQX node that has no hooks and has made no call for a day", "node", n.broker.Node)
 			r.drop(n)
 		}
 	}
 	r.saveLastCalls()
-	r.forgetSilent(now)
+	r.forgetSilent(now) // For the nodes that have their hooks.
 }
 
 // restore applies what the state file or the previous process knew of a node, unless this process knows something newer. It returns
-// the node if its OnProviderLoaded must be sent to the providers, and otherwise nil.
+// the node if the caller must replay its OnProviderLoaded to the providers, and otherwise nil.
 func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 	n := r.byName[saved.Version][saved.Broker.Node]
 	tooMany := n == nil && len(r.all) >= maxNodes
-	knowsNewer := n != nil && (n.loadCall != nil || !saved.Since.After(n.hookStateSeenAt))
+	knowsNewer := n != nil && (n.loadInProgress != nil || !saved.Since.After(n.hookStateSeenAt))
 	if tooMany || knowsNewer {
 		return nil
 	}
@@ -138,7 +137,7 @@ func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 		n.hookStateSeenAt = saved.Since
 		return nil
 	}
-	n = r.add(saved.Version, saved.Broker, saved.Request)
+	n = r.addOrUpdate(saved.Version, saved.Broker, saved.Request)
 	switch {
 	case saved.Unloaded:
 		r.recordUnload(n, saved.Source)
@@ -146,10 +145,10 @@ func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 	case saved.Problem != "":
 		r.setHooksMissing(n, saved.Problem)
 	default:
-		r.setHooks(n, HooksUnconfirmed, "")
+		r.setHookState(n, HooksUnconfirmed, "")
 	}
 	n.source = saved.Source
-	// Older versions did not save the time. A problem then counts as seen now, and a good state as never seen.
+	// Use the saved time, except for a problem that an older version saved without one. That keeps the current time, set above.
 	if !saved.Since.IsZero() || saved.Problem == "" {
 		n.hookStateSeenAt = saved.Since
 	}
@@ -177,7 +176,7 @@ func (r *nodeRegistry) matchingWithoutHooks(o Observation) []*node {
 // forgetGone forgets a node that has stopped or been replaced; see [Upstream.NodeGone].
 func (r *nodeRegistry) forgetGone(o Observation, at time.Time) {
 	for _, n := range r.matching(o) {
-		if at.After(n.hookStateSeenAt) && n.loadCall == nil {
+		if at.After(n.hookStateSeenAt) && n.loadInProgress == nil {
 			r.log.add(slog.LevelInfo, "forgetting an EMQX node that has stopped or been replaced", "node", n.broker.Node)
 			r.drop(n)
 		}
@@ -187,9 +186,9 @@ func (r *nodeRegistry) forgetGone(o Observation, at time.Time) {
 // loadedElsewhere forgets a node without hooks that has since loaded them through another mqedge process.
 func (r *nodeRegistry) loadedElsewhere(o Observation, at time.Time) {
 	for _, n := range r.matchingWithoutHooks(o) {
-		if at.After(n.hookStateSeenAt) && n.loadCall == nil {
+		if at.After(n.hookStateSeenAt) && n.loadInProgress == nil {
 			r.log.add(slog.LevelInfo, "an EMQX node has loaded its hooks through another mqedge process", "node", n.broker.Node)
-			r.onLoadElsewhere(n.version)
+			r.forgetLastSentHooks(n.version)
 			r.drop(n)
 		}
 	}

@@ -15,27 +15,27 @@ import (
 // OnProviderLoaded, whose response lists the hooks to call, and unloads them with OnProviderUnloaded.
 type node struct {
 	version           hook.Version
-	broker            hook.Broker
-	request           []byte     // Its OnProviderLoaded request, or one derived from its other calls.
-	slot              int        // Its index in each provider's per-node state (provider.hookLoads), or -1 once it is dropped.
-	unloadedAt        time.Time  // Zero unless it has unloaded its hooks.
-	lastCallTick      int64      // nodeRegistry.ticks at its latest call.
-	source            netip.Addr // The address that its latest call came from.
-	ranWithoutHooksAt time.Time  // When it was last known to run without its hooks.
-	stopped           bool       // it has unloaded its hooks, and its MQTT endpoints do not respond
+	broker            hook.Broker // Its name, cluster and EMQX release.
+	request           []byte      // Its OnProviderLoaded request, or one derived from its other calls.
+	slot              int         // Its index in each provider's per-node state (provider.hookLoads), or -1 once it is dropped.
+	unloadedAt        time.Time   // Zero unless it has unloaded its hooks.
+	lastCallTick      int64       // nodeRegistry.ticks at its latest call.
+	source            netip.Addr  // The address that its latest call came from.
+	ranWithoutHooksAt time.Time   // When it was last known to run without its hooks.
+	stopped           bool        // it has unloaded its hooks, and its MQTT endpoints do not respond
 
 	answeredAt   time.Time   // zero if this process has not answered its OnProviderLoaded
 	sentHooks    []hook.Spec // The list that it last got, perhaps from an earlier process. Empty if unknown.
-	unregistered []*provider // The providers (hook servers) that had not registered their hooks yet at answeredAt.
+	unregistered []*provider // The providers (hook servers) that had not yet told mqedge their hooks at answeredAt.
 
 	hookState       NodeHooks
 	problem         string            // why the hooks are missing
 	hookStateSeenAt time.Time         // Zero if hookState is only assumed.
-	loadCall        *grpcrelay.Call   // its OnProviderLoaded in progress
-	loadConn        *grpcrelay.Client // The connection that carried the response. An early close suggests that the response came too late.
+	loadInProgress  *grpcrelay.Call   // Its OnProviderLoaded, or nil.
+	watchedConn     *grpcrelay.Client // It carried the list of hooks. EMQX closes it if OnProviderLoaded has timed out.
 
 	addedAt     time.Time // When this process learned of the node.
-	savedSeenAt time.Time // hookStateSeenAt at the latest save by saveLastCalls.
+	savedSeenAt time.Time // Lets saveLastCalls limit writes of the state file.
 
 	calls        atomic.Uint64
 	countedCalls uint64 // The value of calls when nodeLabels last read it for the metrics.
@@ -50,8 +50,8 @@ type nodeRegistry struct {
 	stateChanged func() // is called when the state file is out of date
 	// resetSlot clears the providers' state for a node.slot. It is called when the node gets a new OnProviderLoaded, or is dropped.
 	resetSlot func(slot int, dropped bool)
-	// onLoadElsewhere is called when a node turns out to have loaded its hooks through another process.
-	onLoadElsewhere func(hook.Version)
+	// forgetLastSentHooks is called when a node turns out to have loaded its hooks through another process.
+	forgetLastSentHooks func(hook.Version)
 
 	all          []*node                       // oldest first
 	byName       [hook.V3 + 1]map[string]*node // Indexed by ExHook version.
@@ -74,18 +74,18 @@ func (r *nodeRegistry) find(v hook.Version, name []byte) *node { return r.byName
 func (r *nodeRegistry) findOrAdd(m hook.Method, name, request []byte) (n *node, added bool) {
 	switch n = r.find(m.Version, name); {
 	case n == nil:
-		n = r.addCaller(m, name, request)
+		n = r.addCallingNode(m, name, request)
 		return n, n != nil
 	case n.unloaded() && time.Since(n.unloadedAt) > lateCallWindow:
 		// The node calls again after an unload, so it has loaded its hooks through another mqedge process.
-		r.onLoadElsewhere(n.version)
-		return r.add(n.version, n.broker, n.request), true
+		r.forgetLastSentHooks(n.version)
+		return r.addOrUpdate(n.version, n.broker, n.request), true
 	}
 	return n, false
 }
 
-// addLoading adds or updates the node that has sent an OnProviderLoaded. At maxNodes, it drops the node that has been silent longest.
-func (r *nodeRegistry) addLoading(rpc *grpcrelay.Call, v hook.Version, b hook.Broker, request []byte) *node {
+// addLoadingNode adds or updates the node that has sent an OnProviderLoaded. At maxNodes, it drops the node that has been silent longest.
+func (r *nodeRegistry) addLoadingNode(rpc *grpcrelay.Call, v hook.Version, b hook.Broker, request []byte) *node {
 	for version, byName := range r.byName { // the node may have been upgraded
 		if old := byName[b.Node]; old != nil && hook.Version(version) != v && old.broker.Cluster == b.Cluster {
 			r.drop(old)
@@ -94,16 +94,16 @@ func (r *nodeRegistry) addLoading(rpc *grpcrelay.Call, v hook.Version, b hook.Br
 	if r.byName[v][b.Node] == nil && len(r.all) >= maxNodes {
 		r.drop(slices.MinFunc(r.all, func(a, b *node) int { return int(a.lastCallTick - b.lastCallTick) }))
 	}
-	n := r.add(v, b, request)
+	n := r.addOrUpdate(v, b, request)
 	n.calls.Add(1)
-	n.lastCallTick, n.source, n.loadCall = r.ticks, rpc.Source(), rpc
+	n.lastCallTick, n.source, n.loadInProgress = r.ticks, rpc.Source(), rpc
 	r.log.add(slog.LevelInfo, "an EMQX node is loading its hooks", "node", b.Node, "version", b.Version, "protocol", v.String())
 	r.stateChanged()
 	return n
 }
 
-// addCaller adds the unknown node that sent a request. It returns nil if there are too many, or the name is too long.
-func (r *nodeRegistry) addCaller(m hook.Method, name, request []byte) *node {
+// addCallingNode adds the unknown node that sent a request. It returns nil if there are too many, or the name is too long.
+func (r *nodeRegistry) addCallingNode(m hook.Method, name, request []byte) *node {
 	if len(r.all) >= maxNodes {
 		return nil
 	}
@@ -111,28 +111,28 @@ func (r *nodeRegistry) addCaller(m hook.Method, name, request []byte) *node {
 	if b.Node != string(name) {
 		return nil // CallingNode omits a name that is too long.
 	}
-	// If the request lacks the EMQX release, take it from the nameless entry; see visible.
+	// Old EMQX sends its release in a nameless OnProviderLoaded instead; see [nodeRegistry.shownInStatus].
 	if unnamed := r.byName[m.Version][""]; unnamed != nil && b.Version == "" {
 		b.Version, b.Description = unnamed.broker.Version, unnamed.broker.Description
 	}
-	n := r.add(m.Version, b, hook.AppendLoadedRequest(nil, b))
+	n := r.addOrUpdate(m.Version, b, hook.AppendLoadedRequest(nil, b))
 	r.log.add(slog.LevelInfo, "discovered an EMQX node from its hook calls", "node", b.Node, "version", b.Version, "protocol", m.Version.String())
 	r.stateChanged()
 	return n
 }
 
-// visible returns the nodes to show in the status. It skips stopped nodes and duplicates.
+// shownInStatus returns all nodes except stopped ones and duplicates.
 //
 // EMQX before 4.3.14 and 4.4.3 sends its name in hook calls, but not in OnProviderLoaded. Such a node gets a second, nameless entry. That
 // entry is skipped once a named one exists, unless its hooks are missing.
-func (r *nodeRegistry) visible() []*node {
+func (r *nodeRegistry) shownInStatus() []*node {
 	return slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool {
 		return n.stopped || n.broker.Node == "" && n.hookState != HooksMissing && len(r.byName[n.version]) > 1
 	})
 }
 
-// add adds a node, or replaces its OnProviderLoaded if it is known.
-func (r *nodeRegistry) add(v hook.Version, b hook.Broker, request []byte) *node {
+// addOrUpdate adds a node, or replaces its OnProviderLoaded if it is known.
+func (r *nodeRegistry) addOrUpdate(v hook.Version, b hook.Broker, request []byte) *node {
 	n := r.byName[v][b.Node]
 	if n == nil {
 		n = &node{version: v, slot: slices.Index(r.slots, false), lastCallTick: r.ticks, hookState: HooksUnconfirmed, addedAt: time.Now()}

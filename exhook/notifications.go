@@ -9,12 +9,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// notificationQueue delivers notifications to the providers (hook servers). With Hooks.EarlyAck, mqedge answers a hook call itself, so that
-// EMQX need not wait, and delivers the call later. Such a call is a notification.
+// notificationSender delivers notifications to the providers (hook servers). A notification is a hook call that mqedge has answered itself
+// (Hooks.EarlyAck), so that EMQX need not wait.
 //
-// Each MQTT client has its own queue with at most one notification in flight, which keeps them in order. Only the event loop may use the
-// notificationQueue.
-type notificationQueue struct {
+// Each MQTT client has its own queue with at most one notification in flight, which keeps them in order. It all belongs to the event loop.
+type notificationSender struct {
 	rules     *rules
 	stats     *stats
 	nodes     *nodeRegistry
@@ -28,13 +27,12 @@ type notificationQueue struct {
 	bytes        int
 	memory       budget.Meter // is charged for bytes
 	free         []*notification
-	hold         hold           // In an upgrade of mqedge, notifications wait while the previous process may have older ones.
+	upgradeHold  upgradeHold    // In an upgrade of mqedge, notifications wait while the previous process may have older ones.
 	outages      outageDetector // Detects when all deliveries of a hook fail.
-	progressedAt time.Time      // when a notification was last delivered, or was added to an empty queue
+	progressedAt time.Time      // when a notification was last delivered, or was added while there were none
 	overflowed   bool           // A new notification was dropped, and no capacity has been freed since.
 }
 
-// queueList is a linked list of the queues of clients.
 type queueList struct{ first, last *clientQueue }
 
 func (l *queueList) push(q *clientQueue) { l.join(queueList{q, q}) }
@@ -49,7 +47,6 @@ func (l *queueList) join(other queueList) {
 	}
 }
 
-// clientQueue has the notifications of one client.
 type clientQueue struct {
 	key         balancer.Key
 	first, last *notification
@@ -59,21 +56,21 @@ type clientQueue struct {
 }
 
 type notification struct {
-	requirements
-	queue          *clientQueue
-	header         *grpcrelay.Header
-	message        []byte
-	attempts       int  // The failed attempts that count towards maxDeliveries.
-	refusals       int  // The attempts that a full provider has refused.
-	failed         bool // An attempt of this process has failed, whether or not it has counted.
-	inFlightAtSend int  // The provider's hook calls in flight when it was sent.
-	provider       *provider
-	lease          balancer.Lease
-	sentAs         hook.Version
-	done           func(grpcrelay.Response)
-	next           *notification
+	requirements    // For choosing its provider.
+	queue           *clientQueue
+	header          *grpcrelay.Header
+	message         []byte
+	countedFailures int  // At maxDeliveries, it is dropped.
+	refusals        int  // The attempts that an overloaded provider has refused.
+	hasFailed       bool // In this process, even if the failure was not counted.
+	inFlightAtSend  int  // The provider's hook calls in flight when it was sent.
+	provider        *provider
+	lease           balancer.Lease
+	sentVersion     hook.Version
+	done            func(grpcrelay.Response)
+	next            *notification
 
-	acknowledgedAt int64 // Unix time in nanoseconds
+	acknowledgedAt int64 // When mqedge answered EMQX, in Unix nanoseconds.
 }
 
 const (
@@ -83,16 +80,16 @@ const (
 )
 
 // idle reports whether everything is delivered.
-func (ns *notificationQueue) idle() bool { return ns.length == 0 }
+func (ns *notificationSender) idle() bool { return ns.length == 0 }
 
 // allSent reports whether no notification waits for a provider. Some may be in flight.
-func (ns *notificationQueue) allSent() bool { return ns.ready.first == nil && len(ns.paused) == 0 }
+func (ns *notificationSender) allSent() bool { return ns.ready.first == nil && len(ns.paused) == 0 }
 
 // add copies a notification for its delivery, or counts it as dropped if there is no capacity.
-func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, message []byte) {
+func (ns *notificationSender) add(header *grpcrelay.Header, m hook.Method, message []byte) {
 	size := len(message) + notificationOverhead
 	// While an upgrade holds back all notifications, only the memory limits apply, so that the wait does not cause needless drops.
-	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all
+	full := ns.length >= ns.rules.maxNotifications && !ns.upgradeHold.allClients
 	if ns.providers.stopping || full || ns.bytes+size > ns.rules.maxNotificationBytes || !ns.chargeBudget(size) {
 		ns.stats.notificationsDropped[m.Hook].Add(1)
 		ns.overflowed = true
@@ -100,7 +97,7 @@ func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, messag
 	}
 	ns.stats.notificationsQueued[m.Hook].Add(1)
 	n := ns.newNotification(header, m, message)
-	n.attempts, n.acknowledgedAt = 0, time.Now().UnixNano()
+	n.countedFailures, n.acknowledgedAt = 0, time.Now().UnixNano()
 	q := ns.queueOf(n.key)
 	n.queue = q
 	if q.first == nil {
@@ -113,7 +110,7 @@ func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, messag
 }
 
 // chargeBudget reports whether the memory budget has accepted size bytes.
-func (ns *notificationQueue) chargeBudget(size int) bool {
+func (ns *notificationSender) chargeBudget(size int) bool {
 	fits := ns.memory.Take(size)
 	if !fits {
 		ns.memory.CountRefusal()
@@ -122,7 +119,7 @@ func (ns *notificationQueue) chargeBudget(size int) bool {
 }
 
 // queueOf returns the queue of a client, which may be new and empty.
-func (ns *notificationQueue) queueOf(client balancer.Key) *clientQueue {
+func (ns *notificationSender) queueOf(client balancer.Key) *clientQueue {
 	q := ns.byClient[client]
 	if q == nil {
 		q = &clientQueue{key: client}
@@ -133,7 +130,7 @@ func (ns *notificationQueue) queueOf(client balancer.Key) *clientQueue {
 
 // newNotification makes a notification with a copy of message, and adds it to the totals. The caller must have validated the message and
 // charged the budget.
-func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Method, message []byte) (n *notification) {
+func (ns *notificationSender) newNotification(header *grpcrelay.Header, m hook.Method, message []byte) (n *notification) {
 	if last := len(ns.free) - 1; last >= 0 {
 		n, ns.free = ns.free[last], ns.free[:last]
 	} else {
@@ -143,9 +140,9 @@ func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Me
 	n.header, n.message = header, append(n.message[:0], message...)
 	fields, _ := hook.Scan(m, n.message)
 	n.hook, n.version, n.class, n.priority = m.Hook, ns.rules.versionFor(m), limitClassOf(m.Hook), priorityNotification
-	n.failed, n.refusals = false, 0
+	n.hasFailed, n.refusals = false, 0
 	n.key, n.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
-	// An unknown EMQX node is not added. The call may be an old one from the previous process, and the node may have lost its hooks since.
+	// Do not record an unknown EMQX node as having hooks: the call may be an old one from the previous process.
 	n.node = ns.nodes.find(m.Version, fields.Node)
 	if ns.idle() {
 		ns.progressedAt = time.Now()
@@ -155,11 +152,11 @@ func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Me
 	return n
 }
 
-// send sends as many notifications as the providers take. Queues that must wait go to the end, so that a busy provider does not hold up
-// the other queues. With tryAll it continues even if no provider has capacity, and so still drops unwanted notifications.
-func (ns *notificationQueue) send(tryAll bool) {
+// send calls sendNext for the ready queues, until maxMisses in a row must wait. Those go to the end, so that they do not hold up the rest.
+// It also stops when all providers are full, unless continueIfFull is set so that unwanted notifications are still dropped.
+func (ns *notificationSender) send(continueIfFull bool) {
 	var waiting queueList
-	for misses := 0; ns.ready.first != nil && misses < maxMisses && (tryAll || ns.providers.hasCapacity(priorityNotification)); {
+	for misses := 0; ns.ready.first != nil && misses < maxMisses && (continueIfFull || ns.providers.hasCapacity(priorityNotification)); {
 		q := ns.ready.first
 		ns.ready.first, q.next = q.next, nil
 		if ns.sendNext(q) {
@@ -174,8 +171,8 @@ func (ns *notificationQueue) send(tryAll bool) {
 
 // sendNext sends the first notification of a queue, drops it if no provider wants it, or pauses the queue during an upgrade. It returns
 // false if the queue must wait for a provider.
-func (ns *notificationQueue) sendNext(q *clientQueue) bool {
-	if ns.hold.applies(q.key) {
+func (ns *notificationSender) sendNext(q *clientQueue) bool {
+	if ns.upgradeHold.applies(q.key) {
 		ns.paused = append(ns.paused, q)
 		return true
 	}
@@ -196,13 +193,14 @@ func (ns *notificationQueue) sendNext(q *clientQueue) bool {
 }
 
 // sendTo sends the first notification of a queue to a provider. It returns false if the provider could not take it.
-func (ns *notificationQueue) sendTo(q *clientQueue, p *provider, lease balancer.Lease) bool {
+func (ns *notificationSender) sendTo(q *clientQueue, p *provider, lease balancer.Lease) bool {
 	n := q.first
 	n.provider, n.lease, q.inFlight = p, lease, true
 	p.beginCall(&n.requirements)
-	n.inFlightAtSend, n.sentAs = p.hookCallsInFlight, p.versions.negotiatedFor(n.version)
+	n.inFlightAtSend, n.sentVersion = p.hookCallsInFlight, p.versions.negotiatedFor(n.version)
 	err := p.conn.Call(grpcrelay.OwnCall{
-		Header: n.header, Path: hook.Method{Version: n.sentAs, Hook: n.hook}.Path(), Message: n.message, Timeout: deliveryTimeout, Done: n.done,
+		Header: n.header, Path: hook.Method{Version: n.sentVersion, Hook: n.hook}.Path(), Message: n.message,
+		Timeout: deliveryTimeout, Done: n.done,
 	})
 	if err != nil {
 		q.inFlight = false
@@ -214,7 +212,7 @@ func (ns *notificationQueue) sendTo(q *clientQueue, p *provider, lease balancer.
 }
 
 // remove removes the first notification of its queue, delivered or not.
-func (ns *notificationQueue) remove(n *notification) {
+func (ns *notificationSender) remove(n *notification) {
 	q := n.queue
 	if q.first = n.next; q.first != nil {
 		ns.ready.push(q)
@@ -225,7 +223,7 @@ func (ns *notificationQueue) remove(n *notification) {
 }
 
 // release frees a notification that has left its queue.
-func (ns *notificationQueue) release(n *notification) {
+func (ns *notificationSender) release(n *notification) {
 	ns.length--
 	ns.overflowed = false
 	ns.bytes -= len(n.message) + notificationOverhead
@@ -238,7 +236,7 @@ func (ns *notificationQueue) release(n *notification) {
 }
 
 // dropAll discards the undelivered notifications when the upstream stops, and counts them as dropped.
-func (ns *notificationQueue) dropAll() {
+func (ns *notificationSender) dropAll() {
 	for _, q := range ns.byClient {
 		for n := q.first; n != nil; n = n.next {
 			ns.stats.notificationsDropped[n.hook].Add(1)
@@ -248,8 +246,8 @@ func (ns *notificationQueue) dropAll() {
 }
 
 // releaseMemory returns the notifications' memory to the budget, after dropAll.
-func (ns *notificationQueue) releaseMemory() {
+func (ns *notificationSender) releaseMemory() {
 	ns.memory.Add(-ns.bytes)
-	ns.memory.Settle()
+	ns.memory.Settle() // Returns what the meter has reserved in advance.
 	ns.bytes = 0
 }

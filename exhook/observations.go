@@ -16,7 +16,7 @@ type Observation struct {
 	Node, Cluster  string
 	Source         netip.Addr // The address that the node calls from. It is zero if that is unknown.
 	At             time.Time  // When this state was last observed. It is zero if it comes from an older version's state file.
-	LoadedAt       time.Time  // Like Load.At, but zero if that list may lack some hook servers' hooks.
+	LoadedAt       time.Time  // When this process last sent the node a list of hooks. It is zero if the list may be incomplete.
 	Missing        bool       // The node has no hooks.
 	Unloaded       bool       // The hooks are missing because the node has unloaded them, not because loading failed.
 	Stopped        bool       // The node has stopped after unloading its hooks; see [Upstream.NodeRuns].
@@ -24,8 +24,8 @@ type Observation struct {
 	ChecksClients  bool       // Those hooks include client.authenticate or client.authorize.
 	OnlyAuthorizes bool       // Those hooks include client.authorize, but not client.authenticate.
 
-	Load        Load        // The list of hooks that the node is known to have, and when this process last sent it any list.
-	CurrentList hook.ListID // The hooks that the node would get if it loaded them here now.
+	Load        Load        // The list that the node is known to have. Load.At is like LoadedAt, but is set for an incomplete list too.
+	CurrentList hook.ListID // The hooks that the node would get from this process now.
 }
 
 // Load records when a node loaded its hooks, and a hash of their list. It is gossiped, so its format must stay compatible.
@@ -47,7 +47,7 @@ func (u *Upstream) MayCheckClients() bool {
 func (u *Upstream) Authenticates() bool { return u.status.Load().clientChecks.authenticates }
 
 // NodeLoadedElsewhere records that another mqedge process saw a node load or call its hooks at the given time. If that is newer than this
-// upstream's observation, the node no longer counts as Missing.
+// upstream's observation, the node no longer counts as Missing. Here and in NodeGotList and NodeGone, o only names the node.
 func (u *Upstream) NodeLoadedElsewhere(o Observation, at time.Time) {
 	u.do(func() { u.nodes.loadedElsewhere(o, at) })
 }
@@ -67,7 +67,7 @@ func (u *Upstream) NodeGone(o Observation, at time.Time) {
 	u.do(func() { u.nodes.forgetGone(o, at) })
 }
 
-// NodeRuns tells the upstream whether a node without hooks is still running. The upstream cannot find that out, because EMQX sends the same
+// NodeRuns records whether a node without hooks is still running. The upstream cannot find that out, because EMQX sends the same
 // OnProviderUnloaded when it stops and when its exhook is disabled. A running node is never forgotten. A node that has unloaded its hooks
 // and stopped is hidden from the status until it runs again.
 func (u *Upstream) NodeRuns(o Observation, runs bool) {

@@ -13,15 +13,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Loop is the event loop of an upstream. It runs the events of one [grpcrelay.Group], one at a time. Package carrier implements it.
+// Loop is the event loop for an upstream's gRPC connections, which form a [grpcrelay.Group]. Package carrier implements it.
 type Loop interface {
-	// Do runs f as an event of the group, and then sends what f queued. It may return before f has run. It returns
-	// false, and drops f, when the loop has ended. It must not be called from within the group.
+	// Do runs f in the loop, and then sends what f queued. It may return before f has run. It returns
+	// false, and drops f, when the loop has ended. It must not be called from within the loop.
 	Do(f func(*grpcrelay.Group)) bool
-	// AddProvider takes ownership of a dialled connection, calls begun in the group, and carries the connection until it
-	// ends. It may return at once, or when the connection has ended. If it returns an error, begun was not called and nc
-	// is closed.
-	AddProvider(nc net.Conn, o grpcrelay.ProviderOptions, begun func(*grpcrelay.Provider)) error
+	// AddProvider takes ownership of a dialled connection, runs onOpen in the loop, and does the connection's I/O. It may return at once,
+	// or when the connection has ended. After an error, onOpen has not run and nc is closed.
+	AddProvider(nc net.Conn, o grpcrelay.ProviderOptions, onOpen func(*grpcrelay.Provider)) error
 }
 
 // Options of an upstream. Its Settings may change later.
@@ -33,7 +32,7 @@ type Options struct {
 	Budget *budget.Budget
 	// State is what [Upstream.State] of the previous process returned. If it is valid, the state file is not read.
 	State []byte
-	// Observed is called in the loop when [Upstream.Observations] shows that a node has lost or regained its hooks. It may be nil.
+	// Observed is called in the loop when an EMQX node has lost or regained its hooks; see [Upstream.Observations]. It may be nil.
 	Observed func()
 	// HoldNotifications delays all notifications (see Hooks.EarlyAck) until [Upstream.AddNotifications], because the previous process may
 	// have older ones.
@@ -48,7 +47,8 @@ type Settings struct {
 	TLS  bool // Dial returns TLS connections; only sets the :scheme of requests
 	// Authority returns the :authority of the calls to an endpoint. Nil: its address.
 	Authority func(addr string) string
-	// Calls has the headers and path prefix that an upstream with Hooks adds to calls. Calls.Own is only for mqedge's own calls.
+	// Calls has the headers and path prefix that an upstream with Hooks adds to calls. Calls.Own has headers for
+	// OnProviderLoaded and OnProviderUnloaded.
 	Calls forwarded.Calls
 	// HashHeader names the metadata field (lower case) that the pool hashes on. For hooks, it hashes on the client id instead.
 	HashHeader string
@@ -90,7 +90,7 @@ type Hooks struct {
 // MAX_CONCURRENT_STREAMS is reserved for authenticate and authorize.
 type Limits struct {
 	// Deciding (authenticate, authorize), Publish (message.publish, message.ingress) and Notifying (the rest) bound the calls in flight
-	// at each provider. The default is high, 16384, because reaching it reorders calls by priority even if none would expire.
+	// at each provider. The default is high, 16384, because further calls are queued and reordered even without overload.
 	Deciding, Publish, Notifying int
 	// Waiting bounds how many calls of each priority may wait for a provider. Default 16384.
 	Waiting int
@@ -116,8 +116,8 @@ const (
 	deadlineMargin = 250 * time.Millisecond
 	// loadTimeout is the timeout for OnProviderLoaded and OnProviderUnloaded at a provider.
 	loadTimeout = 5 * time.Second
-	// shortWait is how long a disconnected provider is expected back, so that calls are still queued for it. It is also how long EMQX's
-	// OnProviderLoaded waits for slow providers if a list of hooks is already known.
+	// shortWait has two uses. Calls are queued for a provider until it has been disconnected this long. EMQX's OnProviderLoaded waits this
+	// long for slow providers if a list of hooks is already known.
 	shortWait = time.Second
 	// outageWait replaces shortWait for hooks whose response EMQX acts on. EMQX caches a failed client.authorize as "deny" for a minute,
 	// so during a short outage each such call waits until its deadline. In an outage longer than outageWait, calls fail at once, which
@@ -225,7 +225,7 @@ func limitClassOf(h hook.Hook) limitClass {
 		return nonHookClass
 	case h == hook.MessagePublish, h == hook.MessageIngress:
 		return publishClass
-	case h.Class() == hook.Deciding:
+	case h.Class() == hook.Deciding: // That leaves authenticate and authorize.
 		return authClass
 	}
 	return otherHookClass

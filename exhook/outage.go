@@ -8,8 +8,8 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// outageDetector guesses why the delivery of notifications fails. A notification is a hook call that mqedge has answered itself, and
-// delivers later.
+// outageDetector guesses why the delivery of notifications fails. A notification is a hook call that mqedge acknowledges to EMQX at
+// once, and delivers to a hook server later.
 //
 // If one notification is at fault, it should be dropped after a few attempts. If the hook servers cannot process any notification, that is
 // an outage, and failed attempts should not count. The gRPC status does not tell the two apart: Python's grpcio, for example, responds with
@@ -27,10 +27,10 @@ type failureStreak struct {
 }
 
 const (
-	// A streak counts as an outage after minOutage, so that other notifications have time to succeed. That is before the first retry.
+	// A streak becomes an outage after minOutage. This gives other notifications time to succeed, but is shorter than the first retry delay.
 	minOutage = 300 * time.Millisecond
 	// Unless the status is UNAVAILABLE, an outage is doubtful if only one notification has failed, or if other hooks succeed: the cause may
-	// be a bug in the hook's handler. Such a streak stops counting after maxDoubtfulOutage, because a failing notification holds up
+	// be a bug in the hook's handler. Such an outage ends after maxDoubtfulOutage, because a failing notification holds up
 	// its client's later notifications.
 	maxDoubtfulOutage = 10 * time.Second
 )
@@ -51,7 +51,7 @@ func (o *outageDetector) recordFailure(now time.Time, h hook.Hook, code codes.Co
 	current.notifications++
 }
 
-// active reports whether the hook's streak counts as an outage.
+// active reports whether the hook's streak is an outage.
 func (o *outageDetector) active(now time.Time, h hook.Hook) bool {
 	current := o.byHook[h]
 	lasted := now.Sub(current.since)
@@ -59,7 +59,7 @@ func (o *outageDetector) active(now time.Time, h hook.Hook) bool {
 		return false
 	}
 	// A success soon after the first failure may have been in flight already, and proves nothing.
-	otherHooksSucceed := o.deliveredAt.Sub(current.since) > recentAnswer
+	otherHooksSucceed := o.deliveredAt.Sub(current.since) > recentWindow
 	doubtful := !current.gotUnavailable && (current.notifications == 1 || otherHooksSucceed)
 	return !doubtful || lasted < maxDoubtfulOutage
 }

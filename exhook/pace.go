@@ -23,8 +23,8 @@ const (
 	// A provider is much slower than another if it takes slowFactor times as long, and slowMargin more.
 	slowFactor = 4
 	slowMargin = 200 * time.Millisecond
-	// recentAnswer is for how long after a response a provider is assumed to work.
-	recentAnswer = 2 * time.Second
+	// A response or a stall counts as recent for recentWindow.
+	recentWindow = 2 * time.Second
 )
 
 func movingAverage(average, took time.Duration) time.Duration {
@@ -34,19 +34,19 @@ func movingAverage(average, took time.Duration) time.Duration {
 	return average + (took-average)/16
 }
 
-// measure feeds the duration of an attempt into the provider's response time and concurrency limit. It uses successes, and timeouts for
-// which the provider had at least half of the call's time. Other failures do not show its speed.
-func (p *provider) measure(now time.Time, s sample, res result) {
-	s.expired = res.code == codes.DeadlineExceeded && s.took >= s.timeout/2
-	if res.kind != resultOK && !s.expired {
+// recordDuration updates the provider's response time and concurrency limit. It uses successes, and timeouts for which the provider had at
+// least half of the call's time. Other failures do not show its speed.
+func (p *provider) recordDuration(now time.Time, timing sample, res result) {
+	timing.expiredAtProvider = res.code == codes.DeadlineExceeded && timing.took >= timing.timeout/2
+	if res.kind != resultOK && !timing.expiredAtProvider {
 		return
 	}
-	recent := &p.responseTimes[s.hook]
-	p.limit.add(now, s)
-	recent.average = movingAverage(recent.average, s.took)
+	recent := &p.responseTimes[timing.hook]
+	p.limit.add(now, timing)
+	recent.average = movingAverage(recent.average, timing.took)
 	if res.kind == resultOK {
 		recent.answeredAt = now
-		p.answeredCallSentAt = now.Add(-s.took)
+		p.answeredCallSentAt = now.Add(-timing.took)
 	}
 }
 
@@ -54,9 +54,9 @@ func (p *provider) answeredWithin(h hook.Hook, d time.Duration) bool {
 	return time.Since(p.responseTimes[h].answeredAt) < d
 }
 
-// responsive reports whether the provider has answered any hook call that was sent within recentAnswer. A responsive provider is not
+// responsive reports whether the provider has answered any hook call that was sent within recentWindow. A responsive provider is not
 // ejected for failures that no client notices, such as a failed notification.
-func (p *provider) responsive() bool { return time.Since(p.answeredCallSentAt) < recentAnswer }
+func (p *provider) responsive() bool { return time.Since(p.answeredCallSentAt) < recentWindow }
 
 // outpaced reports whether a provider that is much faster than p can take the call. It returns false while p has no call in flight, because
 // p needs some calls to show that it has recovered.
@@ -68,7 +68,7 @@ func (s *providerSet) outpaced(p *provider, need *requirements) bool {
 	for _, other := range s.all {
 		muchFaster := slowFactor*other.responseTimes[need.hook].average+slowMargin < average
 		onTrial := other.trial.active // It is being tested after an ejection.
-		if !muchFaster || onTrial || !other.answeredWithin(need.hook, recentAnswer) {
+		if !muchFaster || onTrial || !other.answeredWithin(need.hook, recentWindow) {
 			continue
 		}
 		if other.hasSpareCapacity() && s.availability(other, need) == available {
@@ -87,12 +87,13 @@ func (s *providerSet) merelyBusy(p *provider, h hook.Hook, code codes.Code, took
 	switch code {
 	case codes.ResourceExhausted:
 		isHook := h != hook.None
-		return isHook && p.answeredWithin(h, recentAnswer)
+		return isHook && p.answeredWithin(h, recentWindow)
 	case codes.DeadlineExceeded:
 		if s.othersStalled(p, h, took) {
 			s.stalledAt = time.Now() // The stall is remembered, because providers do not all recover at the same moment.
 		}
-		return p.answeredWithin(h, max(took, s.busyGracePeriod(p))) || time.Since(s.stalledAt) < recentAnswer
+		stillAnswers := p.answeredWithin(h, max(took, s.busyGracePeriod(p))) // During this call, or within the grace period.
+		return stillAnswers || time.Since(s.stalledAt) < recentWindow
 	default:
 		return false
 	}
@@ -101,7 +102,7 @@ func (s *providerSet) merelyBusy(p *provider, h hook.Hook, code codes.Code, took
 // busyGracePeriod returns for how long after its latest response p's timeouts are put down to overload.
 func (s *providerSet) busyGracePeriod(p *provider) time.Duration {
 	othersOverloaded := slices.ContainsFunc(s.all, func(other *provider) bool {
-		return other != p && (other.limit.enforced || other.limit.showsQueueing())
+		return other != p && (other.limit.enforced || other.limit.showsQueueing()) // Only overload enforces a limit.
 	})
 	if othersOverloaded { // Other mqedge processes may have overloaded p too, and need a while to reduce their limits.
 		return 15 * time.Second
@@ -109,7 +110,7 @@ func (s *providerSet) busyGracePeriod(p *provider) time.Duration {
 	return 4500 * time.Millisecond // Just below EMQX's default timeout of 5 s, so that a hung provider's first timeouts already count.
 }
 
-// othersStalled reports whether other providers have calls in flight too, and none has answered the hook within the given time. All
+// othersStalled reports whether other providers have similar calls in flight, and none has answered the hook within the given time. All
 // providers are then probably waiting for a shared database, and all will be needed when the database is back.
 func (s *providerSet) othersStalled(p *provider, h hook.Hook, within time.Duration) bool {
 	stalled := false
@@ -117,10 +118,10 @@ func (s *providerSet) othersStalled(p *provider, h hook.Hook, within time.Durati
 		if other == p {
 			continue
 		}
-		if other.answeredWithin(h, max(within, recentAnswer)) {
+		if other.answeredWithin(h, max(within, recentWindow)) {
 			return false
 		}
-		stalled = stalled || other.inFlightByGroup[priorityOf(h).group()] > 0
+		stalled = stalled || other.inFlightByShare[priorityOf(h).shareGroup()] > 0
 	}
 	return stalled
 }

@@ -10,18 +10,20 @@ import (
 
 // This file chooses the provider (gRPC server) for a gRPC call. It rules out the providers that cannot take the call, and lets the
 // balancer's pool choose among the rest. If none is left, the result tells the caller whether to queue the call.
+//
+// A provider gets an EMQX node's hook calls after it has answered that node's OnProviderLoaded, the "load".
 
 // requirements are the properties of a call that matter for choosing its provider.
 type requirements struct {
 	hook           hook.Hook    // None if the call is not handled as one of EMQX's hooks.
 	version        hook.Version // The ExHook version in which to send the call. A provider may get a substitute version; see versions.go.
-	class          limitClass
-	priority       priority
+	class          limitClass   // Selects the fixed maximum in [Limits].
+	priority       priority     // Selects its queue, and its guaranteed share of a provider's capacity.
 	key            balancer.Key
 	topic          []byte
 	node           *node                 // The calling EMQX node, or nil if it is unknown.
 	tried          []balancer.EndpointID // The providers that have failed this call.
-	competingCalls int                   // How many queued calls compete for capacity. Only pickForShare sets it.
+	competingCalls int                   // The number of queued calls, if this call is to use only its share. Otherwise 0.
 
 	path        string // Only set if the call is not a hook.
 	anyProvider bool   // no provider is known to implement path, so try any
@@ -53,11 +55,11 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 		best = unavailable
 	}
 	s.providersToSkip = s.providersToSkip[:0]
-	capacitySoon := false
+	healthyButBusy := false
 	for _, p := range s.all {
 		state := s.availability(p, need)
 		best = max(best, state)
-		capacitySoon = capacitySoon || state == busy && p.worksFor(need.node)
+		healthyButBusy = healthyButBusy || state == busy && p.isHealthyFor(need.node)
 		if state != available {
 			s.providersToSkip = append(s.providersToSkip, p.id)
 		}
@@ -69,7 +71,7 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	if best != available {
 		return nil, balancer.Lease{}, best
 	}
-	// First also skip the providers whose trial (the test after an ejection) does not admit this call, or that are much slower than another.
+	// If possible, avoid providers that are much slower than another, or whose trial (a test after failures) does not admit this call.
 	ruledOut := len(s.providersToSkip)
 	for _, p := range s.all {
 		if !p.trialAdmits(need) || s.outpaced(p, need) {
@@ -77,22 +79,22 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 		}
 	}
 	p, lease, state := s.pickFromPool(need)
-	if state == unavailable && !capacitySoon && len(s.providersToSkip) > ruledOut {
+	if state == unavailable && !healthyButBusy && len(s.providersToSkip) > ruledOut {
 		s.providersToSkip = s.providersToSkip[:ruledOut] // A provider that is slow or on trial is better than none.
 		p, lease, state = s.pickFromPool(need)
 	}
 	switch {
 	case state != unavailable || !lastResort:
 		return p, lease, state
-	case capacitySoon || s.anyAtMaxConnections(need):
+	case healthyButBusy || s.anyAtMaxConnections(need):
 		return nil, balancer.Lease{}, busy
 	}
 	return s.takeAny()
 }
 
-// worksFor reports whether p is connected or renewing its connection, is not on trial, and has not failed the node's OnProviderLoaded.
-func (p *provider) worksFor(n *node) bool {
-	return (p.ready || p.renewing) && !p.trial.active && p.loadStateBeforeRetry(n) != loadFailed
+// isHealthyFor reports whether p is connected or renewing its connection, is not on trial, and has not failed the node's OnProviderLoaded.
+func (p *provider) isHealthyFor(n *node) bool {
+	return (p.ready || p.redialsAfterGoAway) && !p.trial.active && p.loadStateIgnoringResend(n) != loadFailed
 }
 
 // anyAtMaxConnections reports whether only MaxConnections keeps some provider from taking the call. It asks the pool, because
@@ -114,7 +116,7 @@ func (s *providerSet) pickFromPool(need *requirements) (*provider, balancer.Leas
 		}
 		s.providersToSkip = append(s.providersToSkip, lease.ID())
 		lease.Done(healthUnchanged)
-		state = busy // the pool has a new endpoint, which the next tick adds
+		state = busy // The endpoint is new, and syncEndpoints has yet to add it to s.byID.
 	}
 }
 
@@ -129,7 +131,7 @@ func (s *providerSet) takeAny() (*provider, balancer.Lease, availability) {
 			}
 		}
 		if chosen == nil {
-			return nil, balancer.Lease{}, unavailable // the others are drained manually, or at their limit
+			return nil, balancer.Lease{}, unavailable // The pool has refused every candidate: drained, or at its limit.
 		}
 		if lease, err := s.pool.Take(chosen.id); err == nil {
 			return chosen, lease, available
@@ -146,14 +148,14 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 	switch {
 	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
 		return unavailable
-	case p.conn == nil || !p.ready: // Calls wait even for a drained provider, whose drain usually ends once it has restarted.
+	case p.conn == nil || !p.ready: // Calls wait even if p is drained, because a drain usually ends once the provider has restarted.
 		return p.availabilityWhileUnready(need.maxWait())
 	case p.drained:
 		return unavailable
-	case !isHook && !p.nodesLoaded: // The EMQX nodes' OnProviderLoaded calls go first.
+	case !isHook && !p.hookLoadsDone: // The loads go first.
 		return busy
-	case isHook && (p.loadState(need.node) != loadSucceeded || !p.hasRegistered(need.version)):
-		if !p.loadState(need.node).hasResult() { // The provider has yet to answer this node's OnProviderLoaded.
+	case isHook && (p.loadState(need.node) != loadSucceeded || !p.hasRegisteredHooks(need.version)):
+		if !p.loadState(need.node).hasResult() {
 			return busy
 		}
 		return p.availabilityWhileUnready(need.maxWait())
@@ -178,7 +180,7 @@ func (s *providerSet) markUnimplemented(p *provider, path string) bool {
 	return slices.ContainsFunc(s.all, func(p *provider) bool { return !p.unimplemented[path] })
 }
 
-// maxWait returns how long such calls are queued in the hope that a lost provider returns.
+// maxWait returns for how long after the loss of a provider such calls are queued, in the hope that it returns.
 func (need *requirements) maxWait() time.Duration {
 	if need.hook.Class() == hook.Deciding { // EMQX acts on the response, so a failure does more harm.
 		return outageWait
@@ -189,11 +191,11 @@ func (need *requirements) maxWait() time.Duration {
 // inOutage reports whether a call waits because no provider is reachable, rather than because a provider is at its limit.
 func (s *providerSet) inOutage(need *requirements) bool {
 	return !slices.ContainsFunc(s.all, func(p *provider) bool {
-		return p.ready && p.loadStateBeforeRetry(need.node) != loadFailed && s.availability(p, need) >= busy
+		return p.ready && p.loadStateIgnoringResend(need.node) != loadFailed && s.availability(p, need) >= busy
 	})
 }
 
-// mayBeReadySoon reports whether the provider has connected, disconnected, been rechecked or been enabled within maxWait.
+// mayBeReadySoon reports whether the provider is still worth waiting for, because its state has changed within maxWait.
 func (p *provider) mayBeReadySoon(maxWait time.Duration) bool {
 	return min(time.Since(p.readyChangedAt), time.Since(p.recheckedAt), time.Since(p.enabledAt)) < maxWait
 }
@@ -220,10 +222,10 @@ func (s *providerSet) hasCapacity(prio priority) bool {
 // it uses less than its guaranteed share of the limit.
 func (p *provider) atLimit(prio priority) bool {
 	applies := p.limit.enforced || prio == priorityNotification // Holding back a notification does not delay EMQX.
-	return applies && p.hookCallsInFlight >= p.limit.size && p.inFlightByGroup[prio.group()] >= prio.share(p.limit.size)
+	return applies && p.hookCallsInFlight >= p.limit.size && p.inFlightByShare[prio.shareGroup()] >= prio.share(p.limit.size)
 }
 
-// full reports whether a provider has reached any of its limits on such calls in flight.
+// full reports whether a provider has reached any of its limits that apply to the call.
 func (s *providerSet) full(p *provider, need *requirements) bool {
 	if p.maxCalls > 0 && p.inFlight() >= p.maxCalls {
 		return true

@@ -15,7 +15,7 @@ import (
 type priority uint8
 
 const (
-	prioritySession priority = iota // The hooks between the authentication and the CONNACK.
+	prioritySession priority = iota // The hooks between the authentication and the CONNACK, such as session.created.
 	priorityAuthorize
 	priorityAuthenticate
 	priorityConnect
@@ -31,23 +31,23 @@ const (
 // servingOrder returns the priorities in the order in which their calls are sent.
 //
 // One login makes several hook calls. If its authentication expires, the device is refused. If another call expires, the CONNACK is only
-// delayed by that call's timeout. So authentications normally go before the other calls of a login.
+// delayed by that call's timeout. So priorityAuthenticate normally goes before prioritySession.
 //
-// multiHookLogins means that a login has several of these other calls. Their timeouts could add up until the device gives up. In that case
-// prioritySession goes first, to finish the logins that have begun.
-func servingOrder(multiHookLogins bool) [numPriorities]priority {
+// But if a CONNACK waits for several other hooks, their timeouts could add up until the device gives up. sessionQueueFirst is then set, to
+// finish the logins that have begun.
+func servingOrder(sessionQueueFirst bool) [numPriorities]priority {
 	var all [numPriorities]priority
 	for p := range numPriorities {
 		all[p] = p
 	}
-	if !multiHookLogins {
-		all[0], all[1], all[2] = priorityAuthorize, priorityAuthenticate, prioritySession // Reorders the first three constants.
+	if !sessionQueueFirst {
+		all[0], all[1], all[2] = priorityAuthorize, priorityAuthenticate, prioritySession
 	}
 	return all
 }
 
-// hasMultiHookLogins reports whether a CONNACK waits for more than one hook besides the authentication.
-func (s *providerSet) hasMultiHookLogins() bool {
+// connackAwaitsSeveralHooks reports whether a CONNACK waits for more than one hook besides the authentication.
+func (s *providerSet) connackAwaitsSeveralHooks() bool {
 	registered := 0
 	for _, h := range []hook.Hook{hook.ClientConnect, hook.SessionCreated, hook.ClientConnected, hook.ClientConnack} {
 		if slices.ContainsFunc(s.all, func(p *provider) bool { return p.registers(h) }) {
@@ -103,8 +103,8 @@ func (p priority) share(limit int) int {
 	}
 }
 
-// group returns the priority whose share the calls use. The steps of a login use one share, so that [servingOrder] applies among them.
-func (p priority) group() priority {
+// shareGroup returns the priority whose share the calls use. Three priorities use one share, so that [servingOrder] applies among them.
+func (p priority) shareGroup() priority {
 	if p == prioritySession || p == priorityConnect {
 		return priorityAuthenticate
 	}
@@ -138,9 +138,9 @@ type loginStep struct {
 	hook   hook.Hook
 }
 
-// lateLoginMemory is the minimum time for which the next call of a late login is expected. It also bounds the maps, because only calls that
-// were queued add entries.
-const lateLoginMemory = time.Second
+// lateLoginRetention is the minimum time for which the next call of a late login is expected. The maps need no size limit, because only
+// queued calls add entries.
+const lateLoginRetention = time.Second
 
 // recordExpiry records which call will follow the expired one.
 func (l *lateLogins) recordExpiry(client balancer.Key, h hook.Hook) {
@@ -156,12 +156,12 @@ func (l *lateLogins) recordExpiry(client balancer.Key, h hook.Hook) {
 	}
 }
 
-// priorityOf returns the priority of a call that has arrived. Without multiHookLogins, an authentication is never late, because the login
+// priorityOf returns the priority of a call that has arrived. Without sessionQueueFirst, an authentication is never late: the login
 // can still succeed after its client.connect has expired.
-func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook, multiHookLogins bool) priority {
+func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook, sessionQueueFirst bool) priority {
 	step := loginStep{client, h}
 	late := len(l.current)+len(l.previous) > 0 && (l.current[step] || l.previous[step]) // The lengths save two lookups in every call.
-	if !late || h == hook.ClientAuthenticate && !multiHookLogins {
+	if !late || h == hook.ClientAuthenticate && !sessionQueueFirst {
 		return priorityOf(h)
 	}
 	delete(l.current, step) // The device's next login starts afresh.
@@ -170,7 +170,7 @@ func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook, multiHookLogin
 }
 
 func (l *lateLogins) tick(now time.Time) {
-	if now.Sub(l.rotatedAt) >= lateLoginMemory {
+	if now.Sub(l.rotatedAt) >= lateLoginRetention {
 		l.current, l.previous, l.rotatedAt = nil, l.current, now
 	}
 }

@@ -9,25 +9,25 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// providerSet keeps a connection to each endpoint of a pool, and picks the provider (gRPC server) for a call. It belongs to the event loop.
+// providerSet has one provider (gRPC server) for each member of a pool, and picks the provider for a call. It belongs to the event loop.
 type providerSet struct {
 	rules     *rules
 	log       *eventLog
 	pool      *balancer.Pool
 	hooks     *hookTable
 	dials     chan dialRequest // [Upstream.Run] receives them and dials.
-	tickPacer *beat.Pacer
+	tickPacer *beat.Pacer      // Schedules [Upstream.tick].
 
-	endpoints       []balancer.Member
-	all             []*provider // in the order of endpoints
-	emptySince      time.Time   // When the pool lost its last endpoint.
-	byID            map[balancer.EndpointID]*provider
-	connections     map[*grpcrelay.Provider]struct{} // Each key is one connection. Those of removed providers stay while they have calls.
-	providersToSkip []balancer.EndpointID            // Scratch buffer of pick.
-	stalledAt       time.Time                        // When the providers last seemed to be stalled together; see othersStalled.
-	poolChanged     <-chan struct{}                  // From pool.Changed. It tells syncDrains when to look at the pool again.
-	stopping        bool
-	retryQueues     bool // Set by wake.
+	endpoints         []balancer.Member
+	all               []*provider // in the order of endpoints
+	emptySince        time.Time   // When the pool lost its last endpoint.
+	byID              map[balancer.EndpointID]*provider
+	connections       map[*grpcrelay.Provider]struct{} // Each key is one connection. Those of removed providers stay while they have calls.
+	providersToSkip   []balancer.EndpointID            // Scratch buffer of pick.
+	stalledAt         time.Time                        // When all providers last seemed to hang. Timeouts just after that eject none.
+	poolChanged       <-chan struct{}                  // From pool.Changed. It tells syncDrains when to look at the pool again.
+	stopping          bool
+	shouldRetryQueues bool // A queued call may be sendable now.
 }
 
 // provider is an endpoint of the pool with its current connection. Earlier connections stay open until their calls have ended.
@@ -39,27 +39,27 @@ type provider struct {
 	drained   bool      // It is drained manually, so it gets no calls.
 	enabledAt time.Time // When its latest drain ended.
 
-	conn           *grpcrelay.Provider // Nil while disconnected, and after GOAWAY.
-	ready          bool                // conn takes calls
-	nodesLoaded    bool                // Every EMQX node's OnProviderLoaded has succeeded or failed on conn.
-	dialling       bool
-	renewing       bool           // It is reconnecting after GOAWAY, and that attempt is still in progress.
-	used           bool           // conn has carried a call
-	settings       *Settings      // The latest settings for which conn is known to be valid; see maintainConnection.
-	lease          balancer.Lease // Tells the pool whether conn became ready.
-	dialTime       time.Duration
-	failedCalls    uint64
-	dialAttempts   int // Since the last stable connection; sets the backoff.
-	dialAt         time.Time
-	readyChangedAt time.Time
-	recheckedAt    time.Time // When it last got OnProviderLoaded again after UNAVAILABLE or UNIMPLEMENTED.
-	err            error     // why it is not connected
+	conn               *grpcrelay.Provider // Nil while disconnected, and after GOAWAY.
+	ready              bool                // conn takes calls
+	hookLoadsDone      bool                // The initial OnProviderLoaded calls on conn have all succeeded or failed.
+	dialling           bool
+	redialsAfterGoAway bool           // Set until that reconnect succeeds or fails.
+	connUsed           bool           // conn has carried a call
+	settings           *Settings      // The latest settings for which conn is known to be valid; see maintainConnection.
+	lease              balancer.Lease // Tells the pool whether conn became ready.
+	dialDuration       time.Duration
+	failedCalls        uint64
+	dialAttempts       int // Since the last stable connection; sets the backoff.
+	nextDialAt         time.Time
+	readyChangedAt     time.Time
+	recheckedAt        time.Time // When mqedge last tested it by repeating OnProviderLoaded; see recheck.go.
+	err                error     // why it is not connected
 
 	// Each EMQX node calls OnProviderLoaded to ask which hooks the provider wants. hookLoads has the state of these calls on conn.
-	// wantedHooks and specs have the wanted hooks, indexed by protocol version, and survive a reconnect.
+	// hookSpecs has the responses, and wantedHooks their form for matching. Both are indexed by ExHook version, and survive a reconnect.
 	hookLoads   []outgoingLoad // Indexed by node.slot, the number of the EMQX node.
 	wantedHooks [hook.V3 + 1]*hook.Interest
-	specs       [hook.V3 + 1][]hook.Spec
+	hookSpecs   [hook.V3 + 1][]hook.Spec
 
 	versions versionState // Which ExHook versions it implements.
 
@@ -67,8 +67,8 @@ type provider struct {
 
 	unimplemented map[string]bool // The paths, other than hooks, that got UNIMPLEMENTED on conn.
 
-	inFlightByClass   [numClasses]int    // For the fixed [Limits].
-	inFlightByGroup   [numPriorities]int // For each priority's guaranteed share, by priority.group.
+	inFlightByClass   [numClasses]int    // By the kind of call, for the fixed [Limits].
+	inFlightByShare   [numPriorities]int // By [priority.shareGroup], for each queue's guaranteed share.
 	hookCallsInFlight int
 
 	maxCalls           int   // The endpoint's MaxConnections, or 0.
@@ -80,24 +80,24 @@ type provider struct {
 	latency       time.Duration // moving average
 	failuresInRow [maxHooks]uint8
 	lastFailure   callFailure
-	trial         trial // The progress of its test after an ejection.
-	trialNode     *node // The node whose OnProviderLoaded is in flight to test an ejected provider, or nil.
+	trial         trial // The test after an ejection, with real calls.
+	trialNode     *node // That test begins by repeating this node's OnProviderLoaded. Nil unless that call is in flight.
 
 	loggedNoValue [maxHooks]bool // hook.ErrNoValue was logged for this hook.
 }
 
-// hasRegistered reports whether the provider has registered hooks for the calls of a version, on this connection or an earlier one.
-func (p *provider) hasRegistered(v hook.Version) bool { return p.wantedHooks[v] != nil }
+// hasRegisteredHooks reports whether the provider has registered hooks for the calls of a version, on this connection or an earlier one.
+func (p *provider) hasRegisteredHooks(v hook.Version) bool { return p.wantedHooks[v] != nil }
 
 func (p *provider) beginCall(need *requirements) {
 	p.addInFlight(need, 1)
 	p.totalCalls++
-	p.used = true
+	p.connUsed = true
 }
 
 func (p *provider) addInFlight(need *requirements, change int) {
 	p.inFlightByClass[need.class] += change
-	p.inFlightByGroup[need.priority.group()] += change
+	p.inFlightByShare[need.priority.shareGroup()] += change
 	if need.class != nonHookClass {
 		p.hookCallsInFlight += change
 	}
@@ -105,7 +105,7 @@ func (p *provider) addInFlight(need *requirements, change int) {
 
 // wake makes the dispatcher retry its queues before this turn of the event loop ends.
 func (s *providerSet) wake() {
-	s.retryQueues = true
+	s.shouldRetryQueues = true
 	s.tickPacer.RequestTick()
 }
 
@@ -133,7 +133,7 @@ func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 		p := previous[m.ID]
 		if p == nil {
 			p = &provider{
-				id: m.ID, addr: m.Addr, readyChangedAt: now, dialAt: now,
+				id: m.ID, addr: m.Addr, readyChangedAt: now, nextDialAt: now,
 				hookLoads: make([]outgoingLoad, slots), limit: limit{size: initialLimit},
 			}
 			p.drained = s.pool.Drained(m.ID)

@@ -67,30 +67,31 @@ func (q *callQueue) remove(c *call) {
 // maxMisses ends a pass over a queue when this many calls in a row have found no provider.
 const maxMisses = 256
 
-const evenIfFull, untilFull = true, false // For tryAll.
+const evenIfProvidersFull, untilProvidersFull = true, false
 
-// sendWaiting tries to send the queued calls and notifications, by priority. It moves on to the next queue when no provider has capacity,
-// or after maxMisses. With tryAll it tries every call regardless; maxMisses then applies only to notifications.
-func (d *dispatcher) sendWaiting(tryAll bool) {
-	d.providers.retryQueues = false
+// sendWaiting sends the queued calls, including notifications (calls that mqedge has already acknowledged). Each queue first gets its
+// guaranteed share of the capacity, and the rest goes by priority.
+func (d *dispatcher) sendWaiting(continueIfFull bool) {
+	d.providers.shouldRetryQueues = false
 	d.sendGuaranteedShares()
-	for _, prio := range servingOrder(d.multiHookLogins) {
+	for _, prio := range servingOrder(d.sessionQueueFirst) {
 		switch {
 		case prio == priorityNotification:
-			d.notifications.send(tryAll)
+			d.notifications.send(continueIfFull)
 		case d.waiting[prio].length > 0:
-			d.sendQueue(prio, tryAll)
+			d.sendQueue(prio, continueIfFull)
 		}
 	}
 }
 
-// sendQueue skips the calls that must keep waiting, so that calls for a busy provider do not hold up the others.
-func (d *dispatcher) sendQueue(prio priority, tryAll bool) {
+// sendQueue skips the calls that must keep waiting, so that calls for a busy provider do not hold up the others. Unless
+// continueIfFull is set, it stops after maxMisses or when all providers are full.
+func (d *dispatcher) sendQueue(prio priority, continueIfFull bool) {
 	q := &d.waiting[prio]
 	misses := 0
 	c := q.head()
 	for range q.length {
-		worthTrying := tryAll || misses < maxMisses && d.providers.hasCapacity(prio)
+		worthTrying := continueIfFull || misses < maxMisses && d.providers.hasCapacity(prio)
 		if c == nil || !c.queued || !worthTrying {
 			return
 		}
@@ -106,7 +107,7 @@ func (d *dispatcher) sendQueue(prio priority, tryAll bool) {
 
 // resume sends or answers a call that waits. It returns false if the call must keep waiting.
 func (d *dispatcher) resume(q *callQueue, c *call) bool {
-	if c.awaitsRecheck { // It waits for the test of a provider that has failed it.
+	if c.awaitsRecheck { // The call has failed at a provider, which is now being tested.
 		return d.resumeRechecked(q, c)
 	}
 	p, lease, state := d.providers.pick(&c.requirements, allowUnhealthy)
@@ -122,7 +123,6 @@ func (d *dispatcher) resume(q *callQueue, c *call) bool {
 	return true
 }
 
-// forwardQueued takes a call from its queue to a provider.
 func (d *dispatcher) forwardQueued(c *call, p *provider, lease balancer.Lease) {
 	d.waiting[c.priority].remove(c)
 	if !d.forward(c, p, lease) {
@@ -130,7 +130,6 @@ func (d *dispatcher) forwardQueued(c *call, p *provider, lease balancer.Lease) {
 	}
 }
 
-// waitingCalls returns the length of all queues.
 func (d *dispatcher) waitingCalls() (calls int) {
 	for i := range d.waiting {
 		calls += d.waiting[i].length
@@ -138,7 +137,7 @@ func (d *dispatcher) waitingCalls() (calls int) {
 	return calls
 }
 
-// ranOutOfTime reports whether an ordinary gRPC call has ended because of its deadline. The client's own timer usually fires first and
+// ranOutOfTime reports whether a call that is not a hook has ended because of its deadline. The client's own timer usually fires first and
 // cancels the call, so a cancellation in about the last tenth of the time counts too.
 func (c *call) ranOutOfTime(e grpcrelay.End) bool {
 	left, hasDeadline := c.rpc.TimeLeft()

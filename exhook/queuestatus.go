@@ -7,13 +7,13 @@ type QueueStatus struct {
 	Name          string  `json:"name"`
 	Waiting       int     `json:"waiting"`
 	OldestSeconds float64 `json:"oldest_seconds"` // The time since the call that has waited longest arrived, or 0.
-	Failing       bool    `json:"failing"`        // Every delivery of some hook's notifications fails; see Acknowledged.
+	Failing       bool    `json:"failing"`        // Only for notifications: a hook has an outage, so its deliveries keep failing.
 }
 
 // Acknowledged reports whether this is the queue of notifications: hook calls that mqedge has answered itself, and delivers later.
 func (q QueueStatus) Acknowledged() bool { return q.Name == priorityNotification.String() }
 
-// backlogStatus is the cached status of the queue of notifications.
+// backlogStatus is the cached status of the backlog, which is the queue of notifications.
 type backlogStatus struct {
 	QueueStatus
 	measuredAt time.Time
@@ -29,7 +29,7 @@ const (
 // queues describes all queues, including the empty ones, in the order in which they are served.
 func (d *dispatcher) queues(notifications QueueStatus) []QueueStatus {
 	all := make([]QueueStatus, numPriorities)
-	for i, p := range servingOrder(d.multiHookLogins) {
+	for i, p := range servingOrder(d.sessionQueueFirst) {
 		q := &d.waiting[p]
 		all[i] = QueueStatus{Name: p.String(), Waiting: q.length}
 		if q.first != nil {
@@ -41,7 +41,7 @@ func (d *dispatcher) queues(notifications QueueStatus) []QueueStatus {
 }
 
 // measureBacklog describes the waiting notifications. For a large backlog, it reuses a recent measurement.
-func (ns *notificationQueue) measureBacklog(now time.Time, previous backlogStatus) backlogStatus {
+func (ns *notificationSender) measureBacklog(now time.Time, previous backlogStatus) backlogStatus {
 	if len(ns.byClient) > largeBacklog && now.Sub(previous.measuredAt) < largeBacklogInterval {
 		return previous
 	}
@@ -49,8 +49,8 @@ func (ns *notificationQueue) measureBacklog(now time.Time, previous backlogStatu
 	oldest := now.UnixNano()
 	for _, q := range ns.byClient {
 		n := q.first
-		// An outage can last until a delivery succeeds, even if the failed notifications are long gone. Report it only while one is queued.
-		if n.failed && !s.Failing {
+		// ns.outages can stay active until the next success. Report that only while a failed notification is still queued.
+		if n.hasFailed && !s.Failing {
 			s.Failing = ns.outages.active(now, n.hook)
 		}
 		if q.inFlight {

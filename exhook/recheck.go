@@ -12,15 +12,15 @@ import (
 // This file detects the outage of a provider (hook server) behind another proxy. That proxy keeps the connection open, and answers
 // UNAVAILABLE. But a running provider can return the same status for a single call.
 //
-// To tell the two apart, mqedge rechecks the provider: it repeats OnProviderLoaded, EMQX's request for the list of hooks. If that fails
-// too, it is an outage, and calls wait as they do after a lost connection. UNAVAILABLE triggers a recheck only for hooks whose response
-// EMQX acts on.
+// To tell the two apart, mqedge rechecks the provider: it repeats the "load" (OnProviderLoaded), EMQX's request for the list of hooks. If
+// that fails too, it is an outage, and calls wait as they do after a lost connection. UNAVAILABLE triggers a recheck only for hooks whose
+// response EMQX acts on.
 
 // recheckEvery is the minimum time between two rechecks of a provider.
 const recheckEvery = time.Second
 
-// failOrRecheck fails a call that has no retry left, or first queues it for a recheck if an outage may be the cause.
-func (d *dispatcher) failOrRecheck(c *call) {
+// failOrCheckForOutage fails a call that has no retry left, or first queues it for a recheck if an outage may be the cause.
+func (d *dispatcher) failOrCheckForOutage(c *call) {
 	c.outOfRetries = true
 	c.awaitsRecheck = d.recheckTriedProviders(c)
 	queued := c.awaitsRecheck && d.enqueue(c)
@@ -39,8 +39,9 @@ func (d *dispatcher) recheckTriedProviders(c *call) (shouldWait bool) {
 			d.loader.recheck(p) // Even if this call cannot be retried, so that later calls wait out the outage.
 		}
 	}
-	_, ifOutage := decideRetry(c.sends, failedSend{cause: causeOutage, providers: len(d.providers.all)})
-	return ifOutage.again && d.anyTriedProviderHas(c, loadInFlight, loadFailed)
+	// A dry run: may the call be retried if this is an outage?
+	_, decision := decideRetry(c.sends, failedSend{cause: causeOutage, providers: len(d.providers.all)})
+	return decision.again && d.anyTriedProviderHas(c, loadInFlight, loadFailed)
 }
 
 // recheck repeats each EMQX node's successful OnProviderLoaded, because the provider may have restarted and forgotten the nodes.
@@ -49,7 +50,7 @@ func (l *loader) recheck(p *provider) {
 		return
 	}
 	for _, n := range l.nodes.all {
-		alreadyRepeating := p.trialNode == n
+		alreadyRepeating := p.trialNode == n // A [trial] repeats loads too.
 		if !n.unloaded() && p.hookLoads[n.slot].state == loadSucceeded && !alreadyRepeating {
 			p.recheckedAt = time.Now()
 			l.sendLoad(p, n)
@@ -69,7 +70,7 @@ func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
 	q.remove(c)
 	c.awaitsRecheck = false
 	if inOutage {
-		c.sends, _ = decideRetry(c.sends, failedSend{cause: causeOutage}) // Only counts the retry, which recheckTriedProviders has allowed.
+		c.sends, _ = decideRetry(c.sends, failedSend{cause: causeOutage}) // Counts the retry that the dry run has allowed.
 		c.tried, c.outOfRetries = c.tried[:0], false
 	}
 	if c.outOfRetries {
@@ -83,12 +84,12 @@ func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
 // anyTriedProviderHas reports whether the OnProviderLoaded of c's node has one of the states at any provider that has failed c.
 func (d *dispatcher) anyTriedProviderHas(c *call, states ...loadState) bool {
 	return slices.ContainsFunc(d.providers.all, func(p *provider) bool {
-		return p.ready && slices.Contains(c.tried, p.id) && slices.Contains(states, p.loadStateBeforeRetry(c.node))
+		return p.ready && slices.Contains(c.tried, p.id) && slices.Contains(states, p.loadStateIgnoringResend(c.node))
 	})
 }
 
-// loadStateBeforeRetry is like loadState, but a failed OnProviderLoaded still counts as failed while its retry is in flight.
-func (p *provider) loadStateBeforeRetry(n *node) loadState {
+// loadStateIgnoringResend is like loadState, but a failed load still counts as failed while it is being sent again.
+func (p *provider) loadStateIgnoringResend(n *node) loadState {
 	if n != nil && !n.dropped() && p.hookLoads[n.slot].failures > 0 {
 		return loadFailed
 	}

@@ -21,16 +21,17 @@ const (
 )
 
 // handleResponse ends an attempt. It removes the notification after a success, and otherwise schedules a retry or drops it.
-func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Response) {
+func (ns *notificationSender) handleResponse(n *notification, r grpcrelay.Response) {
 	p, now := n.provider, time.Now()
 	n.queue.inFlight = false
 	ns.providers.endCall(p, &n.requirements)
-	if !r.Unprocessed { // A call in the wrong ExHook version was not processed either.
-		r.Unprocessed = ns.loader.checkVersion(now, p, &n.requirements, n.sentAs, r.Code)
+	if !r.Unprocessed {
+		r.Unprocessed = ns.loader.suspectWrongVersion(now, p, &n.requirements, n.sentVersion, r.Code)
 	}
+	// The status text is logged, so remove the request's values from it.
 	res := ns.classify(now, n, r).redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
-	p.measure(now, sample{hook: n.hook, load: n.inFlightAtSend, took: r.Took, timeout: deliveryTimeout}, res)
-	p.record(n.hook, res, r.Took, &n.lease)
+	p.recordDuration(now, sample{hook: n.hook, load: n.inFlightAtSend, took: r.Took, timeout: deliveryTimeout}, res)
+	p.recordHealth(n.hook, res, r.Took, &n.lease)
 	if res.kind == resultOK {
 		ns.progressedAt = now
 		ns.outages.recordDelivery(now, n.hook)
@@ -38,11 +39,11 @@ func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Respons
 		return
 	}
 	if res.kind != resultInconclusive {
-		ns.providers.recordFailure(p, n.header.Path(), res)
+		ns.providers.reportFailure(p, n.header.Path(), res)
 	}
-	counts := sendCounts{counted: n.attempts + 1} // decideRetry subtracts this attempt if it does not count.
+	counts := sendCounts{countedSends: n.countedFailures + 1} // Includes this attempt, which decideRetry may exempt.
 	counts, next := decideRetry(counts, failedSend{cause: ns.recordFailedSend(now, n, r), code: r.Code, isNotification: true})
-	n.attempts = counts.counted
+	n.countedFailures = counts.countedSends
 	if next.avoid {
 		n.tried = append(n.tried, p.id)
 	}
@@ -51,12 +52,12 @@ func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Respons
 		ns.remove(n)
 		return
 	}
-	n.queue.retryAt = now.Add(baseRetryDelay << n.attempts)
+	n.queue.retryAt = now.Add(baseRetryDelay << n.countedFailures)
 	ns.paused = append(ns.paused, n.queue)
 }
 
-// classify rates a response. Only resultFailed counts against the provider's health.
-func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrelay.Response) result {
+// classify rates a response. Only resultFailed counts against the provider's health; see [resultKind].
+func (ns *notificationSender) classify(now time.Time, n *notification, r grpcrelay.Response) result {
 	p := n.provider
 	res := result{kind: resultRejected, code: r.Code, text: r.Text}
 	closed := p.conn == nil || !p.conn.Ready()
@@ -68,35 +69,35 @@ func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrela
 	default:
 		res.fromProvider = isHandlerError(r.Code) || r.Code == codes.ResourceExhausted
 		// An outage causes endless retries. If they counted as failures, they could eject a provider whose other hooks work.
-		probesOutage := n.failed && ns.outages.active(now, n.hook)
+		probesOutage := n.hasFailed && ns.outages.active(now, n.hook)
 		if probesOutage || p.responsive() || ns.providers.merelyBusy(p, n.hook, r.Code, r.Took) {
 			res.kind = resultTolerated
 		} else if transient(r.Code) {
 			res.kind = resultFailed
 		}
 		if isHandlerError(r.Code) {
-			res.caller = n.key // One MQTT client's data may be the cause.
+			res.suspectedClient = n.key
 		}
 	}
 	return res
 }
 
 // recordFailedSend updates the provider's concurrency limit and ns.outages after a failed attempt, and returns the cause of the failure.
-func (ns *notificationQueue) recordFailedSend(now time.Time, n *notification, r grpcrelay.Response) cause {
+func (ns *notificationSender) recordFailedSend(now time.Time, n *notification, r grpcrelay.Response) cause {
 	switch {
 	case r.Unprocessed:
 		return causeUnsent
 	case r.Code == codes.ResourceExhausted && n.refusals < maxUnprocessed && n.provider.limit.reduceAfterRefusal(n.inFlightAtSend):
-		n.refusals++ // This status may also mean that the message is too large, so it must not be retried for ever.
+		n.refusals++ // The provider seems overloaded. But the message may just be too large, so these retries are limited.
 		return causeRefused
 	case !transient(r.Code):
 		return causeStatus
 	}
-	firstFailure := !n.failed
+	firstFailure := !n.hasFailed
 	ns.outages.recordFailure(now, n.hook, r.Code, firstFailure)
-	n.failed = true
-	// Once the queue has overflowed, failures use up attempts even in an outage. Otherwise notifications that can never succeed could fill
-	// the queue for ever.
+	n.hasFailed = true
+	// While new notifications are dropped for lack of capacity, failures count even in an outage. Otherwise notifications that can never
+	// succeed could fill the queues for ever.
 	if ns.outages.active(now, n.hook) && !ns.overflowed {
 		return causeOutage
 	}
@@ -104,14 +105,14 @@ func (ns *notificationQueue) recordFailedSend(now time.Time, n *notification, r 
 }
 
 // tick resumes deliveries whose retry is due. Each MQTT client has its own queue, which waits in ns.paused after a failure.
-func (ns *notificationQueue) tick(now time.Time) {
+func (ns *notificationSender) tick(now time.Time) {
 	ns.memory.Settle() // Returns unused memory to the budget.
 	var retries [maxHooks]int
 	waiting := ns.paused[:0]
 	for _, q := range ns.paused {
 		n := q.first
 		due := !now.Before(q.retryAt)
-		if due && n.failed && ns.outages.active(now, n.hook) {
+		if due && n.hasFailed && ns.outages.active(now, n.hook) {
 			retries[n.hook]++
 			due = retries[n.hook] <= outageRetries
 		}

@@ -13,6 +13,9 @@ import (
 // An EMQX node loads its hooks by calling OnProviderLoaded, and then calls only the hooks in the response. Each provider (hook server)
 // registers its hooks in its own response, and mqedge sends the node the union. If the providers' hooks change later, the node's list is
 // out of date. That difference is called drift.
+//
+// The providers' hooks are stored under the node's preferredVersion: exhook.call_as, or else its own ExHook version. What nodes were sent
+// is stored under their own version.
 
 // registration has the providers' hooks and the list that was last sent to EMQX, for one version of ExHook.
 type registration struct {
@@ -48,7 +51,7 @@ func (t *hookTable) merge(providers []*provider) {
 		reg.hasNativeProvider = slices.ContainsFunc(providers, func(p *provider) bool { return p.speaksNatively(v) })
 		var answers []hook.Answer
 		for _, p := range providers {
-			if p.hasRegistered(v) {
+			if p.hasRegisteredHooks(v) {
 				answers = append(answers, hook.Answer{Provider: p.addr, Specs: p.hooksFor(v)})
 			}
 		}
@@ -101,7 +104,7 @@ func (t *hookTable) mayWant(p *provider, need *requirements) bool {
 	if i := p.wantedHooks[need.version]; i != nil {
 		return i.Wants(need.hook, need.topic)
 	}
-	// A provider that rejects the node's version may be missing from the assumed hooks: earlier mqedge releases did not save its hooks.
+	// Older state files lack the hooks of a provider that rejects the node's version, so the assumed hooks cannot rule it out.
 	lacksVersion := need.node != nil && p.lacksVersionOf(need.node)
 	return lacksVersion || t.versions[need.version].assumed.Wants(need.hook, need.topic)
 }
@@ -134,7 +137,7 @@ func (t *hookTable) recordResponse(n *node, specs []hook.Spec, providers []*prov
 	t.setLastSent(n.version, specs)
 }
 
-// answeredElsewhere records that another mqedge process has sent a node its list of hooks; see [Upstream.NodeGotList].
+// answeredElsewhere records that another mqedge process has sent a node its hooks, if their hash (response.List) matches the current list.
 func (t *hookTable) answeredElsewhere(n *node, response Load) {
 	specs, _ := t.hookListFor(n.version)
 	current := n.broker.Known(specs)
@@ -162,14 +165,14 @@ func (t *hookTable) unregisteredProviders(v hook.Version, providers []*provider)
 	if t.versions[v].restored || len(t.rules.configuredHooks) > 0 {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(providers), func(p *provider) bool { return p.hasRegistered(v) })
+	return slices.DeleteFunc(slices.Clone(providers), func(p *provider) bool { return p.hasRegisteredHooks(v) })
 }
 
 // hookStateOf returns the state of a node's hooks, with the reason, for the status.
 func (t *hookTable) hookStateOf(n *node) (NodeHooks, string) {
 	if n.hookState != HooksMissing && len(n.unregistered) > 0 {
 		version := t.rules.preferredVersion(n.version)
-		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.hasRegistered(version) })
+		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.hasRegisteredHooks(version) })
 		if len(silent) > 0 {
 			return HooksPartial, "the node loaded its hooks before these hook servers had registered theirs: " + addresses(silent)
 		}
@@ -199,7 +202,7 @@ func (t *hookTable) driftOf(n *node) hook.Drift {
 	}
 	d := hook.Compare(n.broker.Known(sent), n.broker.Known(reg.merged))
 	if !reg.complete {
-		d.Unserved = nil // A provider that has not responded may still register them.
+		d.Unserved = nil // A provider that has not responded may still want the hooks that no other wants.
 	}
 	return d
 }
@@ -207,7 +210,7 @@ func (t *hookTable) driftOf(n *node) hook.Drift {
 // reportDrift logs the hooks that providers have registered but nodes have not loaded, when they change.
 func (t *hookTable) reportDrift() {
 	var texts [hook.V3 + 1]string
-	for _, n := range t.nodes.visible() {
+	for _, n := range t.nodes.shownInStatus() {
 		notLoaded := t.driftOf(n).Unknown
 		if text := hookNames(notLoaded); text != "" && !strings.Contains(texts[n.version], text) {
 			texts[n.version] += text + " at " + n.broker.Node + "; "
@@ -260,8 +263,8 @@ func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 			if name == "" {
 				continue
 			}
-			onlySuspected := n.problem == answerLost
-			wallClock := n.answeredAt.Round(0)
+			onlySuspected := n.problem == closedAfterAnswer // The node may have received its hooks after all.
+			wallClock := n.answeredAt.Round(0)              // Load is compared with other processes' times.
 			o := Observation{
 				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.hookStateSeenAt, HooksKnown: known,
 				ChecksClients: authenticates || authorizes, OnlyAuthorizes: authorizes && !authenticates,

@@ -21,8 +21,8 @@ const confirmationTime = 10 * time.Second
 
 // versionCheck identifies the recheck that a call waits for after UNIMPLEMENTED. The zero value means that there is none.
 type versionCheck struct {
-	provider *provider
-	sentAs   hook.Version // The version in which the provider got the call.
+	provider    *provider
+	sentVersion hook.Version // The version in which the provider got the call.
 }
 
 func (v versionCheck) pending() bool { return v.provider != nil }
@@ -30,26 +30,26 @@ func (v versionCheck) pending() bool { return v.provider != nil }
 // needsRecheck reports whether to recheck the version after hook h got UNIMPLEMENTED. A hook's first failure always causes a recheck. Later
 // failures do so only if the version was not confirmed within confirmationTime. Otherwise a hook that is really not implemented would
 // cause endless rechecks.
-func (s *versionState) needsRecheck(now, recheckedAt time.Time, h hook.Hook, sentAs hook.Version) bool {
-	confirmedAgo := min(now.Sub(recheckedAt), now.Sub(s.succeededAt[sentAs]))
+func (s *versionState) needsRecheck(now, recheckedAt time.Time, h hook.Hook, sentVersion hook.Version) bool {
+	confirmedAgo := min(now.Sub(recheckedAt), now.Sub(s.succeededAt[sentVersion]))
 	return !s.rechecked[h] || confirmedAgo >= confirmationTime
 }
 
-// checkVersion records what the status of a call shows about the provider's version, and starts a recheck if one is needed. It reports
-// whether the call may have been sent in the wrong version, in which case no handler has seen it.
-func (l *loader) checkVersion(now time.Time, p *provider, need *requirements, sentAs hook.Version, code codes.Code) (mayBeWrong bool) {
+// suspectWrongVersion reports whether a call may have been sent in the wrong version, in which case no handler has seen it. It records
+// what the call's status shows about the provider's version, and starts a recheck if one is needed.
+func (l *loader) suspectWrongVersion(now time.Time, p *provider, need *requirements, sentVersion hook.Version, code codes.Code) bool {
 	if code == codes.OK {
-		p.versions.succeededAt[sentAs] = now
+		p.versions.succeededAt[sentVersion] = now
 		p.versions.rechecked[need.hook] = false
 		return false
 	}
 	if _, negotiable := l.rules.compatibleVersion(need.version); !negotiable || code != codes.Unimplemented {
 		return false
 	}
-	if p.removed || sentAs != p.versions.negotiatedFor(need.version) {
+	if p.removed || sentVersion != p.versions.negotiatedFor(need.version) {
 		return true // The provider cannot be rechecked, or another version was negotiated while the call was in flight.
 	}
-	if p.versions.needsRecheck(now, p.recheckedAt, need.hook, sentAs) {
+	if p.versions.needsRecheck(now, p.recheckedAt, need.hook, sentVersion) {
 		l.recheck(p)
 	}
 	// The call waits only if a recheck is running. l.recheck may have skipped it (a rate limit), or another call may have started it.
@@ -75,7 +75,7 @@ func (d *dispatcher) resumeAfterVersionCheck(q *callQueue, c *call) bool {
 	if connected && p.loadState(c.node) == loadInFlight {
 		return false
 	}
-	confirmed := connected && p.loadState(c.node) == loadSucceeded && p.versions.negotiatedFor(c.version) == c.versionCheck.sentAs
+	confirmed := connected && p.loadState(c.node) == loadSucceeded && p.versions.negotiatedFor(c.version) == c.versionCheck.sentVersion
 	q.remove(c)
 	c.versionCheck, c.awaitsRecheck = versionCheck{}, false
 	switch {

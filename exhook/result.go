@@ -14,16 +14,16 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// A provider (gRPC server) that keeps failing is ejected, and then gets calls only as a last resort. But a call can also fail because of
-// its request, a short deadline or overload. This file decides which failures count against the provider.
+// A provider (a gRPC server, "hook server" in logs) that keeps failing is ejected, and then gets calls only as a last resort. But a call
+// can also fail because of its request, a short deadline or overload. This file decides which failures count against the provider.
 
 // result is the classified outcome of one attempt to call a provider.
 type result struct {
-	kind         resultKind
-	fromProvider bool // The status came from the provider, not from grpcrelay.
-	code         codes.Code
-	text         string
-	caller       balancer.Key // The client that may have caused the failure, or 0.
+	kind            resultKind
+	fromProvider    bool // The status came from the provider, not from grpcrelay.
+	code            codes.Code
+	text            string
+	suspectedClient balancer.Key // The device or gRPC client that may be at fault, or 0.
 }
 
 // resultKind says whether an attempt has succeeded, and who is at fault if it has not.
@@ -59,12 +59,11 @@ func (res result) redacted(r *rules, m hook.Method, request []byte) result {
 	return res
 }
 
-// classify turns the outcome of an attempt into a result.
 func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result {
 	res := result{kind: resultInconclusive, code: o.Code, text: o.Text, fromProvider: o.FromProvider}
 	switch {
 	case o.Cancelled && c.hasWinner:
-		// The call went to two providers (a hedge), and the other has won. That counts against p only if p was overtaken and seems to hang.
+		// The call went to two providers (a hedge), and the other has won. That counts against p only if p began first and seems to hang.
 		overtaken := o.Took > c.winnerTook && o.Took >= c.hedgeAfter
 		if overtaken && !p.responsive() {
 			res.kind = resultFailed
@@ -76,7 +75,7 @@ func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
 		res.kind = c.classifyTimeout(o.Took)
 		res.code, res.text = codes.DeadlineExceeded, "the hook server did not answer in time"
-	case o.Cancelled, o.OverBudget:
+	case o.Cancelled, o.OverBudget: // OverBudget: mqedge had no memory for the response.
 		res.kind = resultInconclusive
 	case o.Code == codes.OK:
 		res.kind = resultOK
@@ -107,10 +106,10 @@ func (d *dispatcher) attributeFailure(c *call, p *provider, res *result, took ti
 	switch {
 	case d.providers.merelyBusy(p, c.hook, res.code, took):
 		res.kind = resultTolerated
-	case c.mayBeStream: // Such a call is not a hook, so only the address identifies its client.
-		res.caller = balancer.KeyOfAddr(c.rpc.Source())
+	case c.mayBeStream: // The request is unknown, and may be at fault. Only the address identifies its client.
+		res.suspectedClient = balancer.KeyOfAddr(c.rpc.Source())
 	case res.fromProvider && isHandlerError(res.code): // The handler may have failed on one device's data.
-		res.caller = c.key
+		res.suspectedClient = c.key
 	}
 }
 
@@ -165,15 +164,15 @@ func (d *dispatcher) failOrFallBack(c *call, code codes.Code, text string) {
 		return
 	}
 	d.stats.fallbacks[c.hook].Add(1)
-	if code == codes.DeadlineExceeded && c.wasQueued { // Overload: prefer the calls and logins that can still succeed.
+	if code == codes.DeadlineExceeded && c.wasQueued { // Overload: prefer the calls that can still succeed.
 		d.waiting[c.priority].switchToNewestFirst()
-		d.lateLogins.recordExpiry(c.key, c.hook)
+		d.lateLogins.recordExpiry(c.key, c.hook) // The next hook of this device's CONNECT may get a low priority.
 	}
 	request := c.rpc.Message()
-	if c.truncatedRequest != nil {
+	if c.truncatedRequest != nil { // The request was too large to keep.
 		request = c.truncatedRequest
 	}
-	// EMQX 4.3 publishes the MQTT message that the response contains, even after a denial. The response must then include the payload.
+	// EMQX 4.3 publishes the message in the response even after a denial, so it needs the payload. v1 means 4.3 unless known to be 4.4.
 	needsPayload := c.method.Version == hook.V1 && (c.node == nil || !strings.HasPrefix(c.node.broker.Version, "4.4"))
 	answer, ok := hook.AppendFallback(d.scratch[:0], c.hook, d.rules.onFailure[c.hook], request, needsPayload)
 	if needsPayload && c.truncatedRequest != nil && c.hook == hook.MessagePublish {
@@ -192,11 +191,10 @@ func (d *dispatcher) failOrFallBack(c *call, code codes.Code, text string) {
 	}
 }
 
-// maxScratch is the size of the largest response buffer that is kept for reuse.
 const maxScratch = 64 << 10
 
-// record updates the provider's counters and health with the result of an attempt, and ends the attempt's lease.
-func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *balancer.Lease) {
+// recordHealth updates the provider's counters and health with the result of an attempt, and ends the attempt's lease.
+func (p *provider) recordHealth(h hook.Hook, res result, took time.Duration, lease *balancer.Lease) {
 	inRow := &p.failuresInRow[h]
 	switch res.kind {
 	case resultInconclusive:
@@ -218,9 +216,9 @@ func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *ba
 			*inRow++
 		}
 		// The pool ejects after enough failures within FailTimeout. Timeouts may be too slow to reach that count, and each may cost a device
-		// its login. So a provider that hangs is ejected at once, as is one that fails during its [trial].
+		// its login. So a provider that hangs is ejected at once. So is one that fails during its [trial], the test after an ejection.
 		hangs := *inRow == maxConsecutive && res.code == codes.DeadlineExceeded && took >= minBlameTime
-		if h != hook.None && (hangs || p.trial.includes(took)) {
+		if h != hook.None && (hangs || p.trial.activeForAtLeast(took)) {
 			p.trial.activate()
 			lease.Eject(failure{res.code, res.text})
 			return
@@ -231,9 +229,9 @@ func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *ba
 			lease.Done(healthUnchanged)
 			return
 		}
-		// The pool calls these failures refusals. With RefusedTo, all failures for one client count as one.
-		if res.caller != 0 {
-			lease.RefusedTo(res.caller, failure{res.code, res.text})
+		// With RefusedTo, all failures for one client count as one.
+		if res.suspectedClient != 0 {
+			lease.RefusedTo(res.suspectedClient, failure{res.code, res.text})
 		} else {
 			lease.DoneError(balancer.Refused, failure{res.code, res.text})
 		}
@@ -282,9 +280,9 @@ type callFailure struct {
 	loggedAt time.Time
 }
 
-// recordFailure keeps the failure for the status, and logs at most one per minute and provider. EMQX's own log names neither the provider
+// reportFailure keeps the failure for [Status], and logs at most one per minute and provider. EMQX's own log names neither the provider
 // nor, for most hooks, the reason.
-func (s *providerSet) recordFailure(p *provider, method string, res result) {
+func (s *providerSet) reportFailure(p *provider, method string, res result) {
 	f := &p.lastFailure
 	f.method, f.failure = method, failure{res.code, res.text}
 	f.count++

@@ -10,8 +10,8 @@ import (
 // This file decides whether a gRPC call is sent again after it has failed at a provider (gRPC server). Settings.Retries normally limits the
 // resends. Some failures do not use up a retry, and most of these have the limits below instead.
 //
-// An outage is a time in which the providers cannot be reached, and calls wait for their return. A notification is a hook call that mqedge
-// has already acknowledged to EMQX, and delivers later. For notifications, [outageDetector] defines an outage.
+// An outage is a time in which the providers seem to fail every call, so calls wait for their return. A notification is a hook call that
+// mqedge has already acknowledged to EMQX, and delivers later.
 
 const (
 	// maxUnprocessed limits the resends of a call that no provider has processed. It is high because a provider may accept only a few calls
@@ -23,12 +23,12 @@ const (
 	maxDeliveries = 3
 )
 
-// sendCounts counts how often a call was sent. Each send increments counted, and [decideRetry] undoes that if it uses up no retry.
+// sendCounts says how often a call was sent. Each send increments countedSends. [decideRetry] subtracts the free sends, which use no retry.
 type sendCounts struct {
-	counted     int  // The sends that use up Settings.Retries, including a hedge (a parallel send to a second provider).
-	unprocessed int  // The uncounted sends that no provider has processed.
-	outages     int  // How often the call has started again because of an outage.
-	repeatable  bool // The hook is idempotent, or no provider has processed the latest send.
+	countedSends int  // The sends that use up Settings.Retries, including a hedge (a parallel send to a second provider).
+	unprocessed  int  // The free sends that no provider has processed.
+	outages      int  // How often the call has started again because of an outage.
+	repeatable   bool // The hook is idempotent, or no provider has processed the latest send.
 }
 
 // cause is why a send has failed.
@@ -49,7 +49,7 @@ func causeOf(h hook.Hook, o *grpcrelay.Outcome, res *result) cause {
 	switch {
 	case h == hook.None && res.fromProvider && res.code == codes.Unimplemented:
 		return causeUnimplemented
-	case o.Unprocessed && o.Provider.Ready() && res.code != codes.Unimplemented:
+	case o.Unprocessed && o.Provider.Ready() && res.code != codes.Unimplemented: // Unimplemented: the wrong ExHook version.
 		return causeRefused
 	case o.Unprocessed:
 		return causeUnsent
@@ -63,19 +63,17 @@ func causeOf(h hook.Hook, o *grpcrelay.Outcome, res *result) cause {
 	return causeFault
 }
 
-// failedSend has what [decideRetry] needs to know about a send that has failed.
 type failedSend struct {
-	cause          cause
-	code           codes.Code
-	hook           hook.Hook // None for an ordinary gRPC call.
-	isNotification bool
-	failedTrial    bool // The call was testing a provider that had been ejected, and the provider failed; see [trial].
-	replaceable    bool // Another provider may take the call. It matters for causeRefused and causeUnimplemented.
-	retries        int  // Settings.Retries.
-	providers      int  // The number of providers. It matters for causeOutage.
+	cause            cause
+	code             codes.Code
+	hook             hook.Hook // None for an ordinary gRPC call.
+	isNotification   bool
+	failedTrial      bool // The call was testing a provider that had been ejected, and the provider failed; see [trial].
+	hasOtherProvider bool // Another provider may take the call. It matters for causeRefused and causeUnimplemented.
+	retries          int  // Settings.Retries.
+	providers        int  // The number of providers. It matters for causeOutage.
 }
 
-// retryDecision is what happens to a call after a failed send.
 type retryDecision struct {
 	again bool // The call is sent again.
 	avoid bool // It does not go to the same provider, now or later.
@@ -89,39 +87,42 @@ func decideRetry(s sendCounts, f failedSend) (sendCounts, retryDecision) {
 	switch {
 	case f.isNotification: // Nobody waits for it, and a second delivery is better than none.
 		if unprocessed || f.cause == causeOutage {
-			s.counted--
+			s.countedSends--
 		}
 		worthwhile := unprocessed || transient(f.code)
-		return s, retryDecision{again: worthwhile && s.counted < maxDeliveries, avoid: !unprocessed}
+		return s, retryDecision{again: worthwhile && s.countedSends < maxDeliveries, avoid: !unprocessed}
 	case f.cause == causeUnimplemented: // avoid is not needed, because markUnimplemented excludes the provider for this method.
-		return s, retryDecision{again: f.replaceable}
-	case f.cause == causeOutage: // The call gets its retries back. The limit is raised because each provider may report the same outage.
-		s.counted = 0
+		return s, retryDecision{again: f.hasOtherProvider}
+	case f.cause == causeOutage: // The call gets its retries back. Each provider may report the same outage, hence + f.providers.
+		s.countedSends = 0
 		s.outages++
 		return s, retryDecision{again: s.repeatable && s.outages <= maxOutages+f.providers}
 	}
 
 	s.repeatable = unprocessed || idempotent(f.hook)
 	switch {
-	case f.cause == causeRefused && f.hook == hook.None: // Only hooks get free resends after a refusal.
-		return s, retryDecision{again: s.counted <= f.retries, avoid: true}
+	case f.cause == causeRefused && f.hook == hook.None: // Not a hook, so this send uses up a retry.
+		return s, retryDecision{again: s.countedSends <= f.retries, avoid: true}
 	case unprocessed: // A provider that has refused the call gets a second chance only if no other provider can replace it.
-		s.counted--
+		s.countedSends--
 		s.unprocessed++
-		return s, retryDecision{again: s.unprocessed <= maxUnprocessed, avoid: f.cause == causeRefused && (s.unprocessed > 1 || f.replaceable)}
+		return s, retryDecision{
+			again: s.unprocessed <= maxUnprocessed,
+			avoid: f.cause == causeRefused && (s.unprocessed > 1 || f.hasOtherProvider),
+		}
 	case !s.repeatable || f.cause == causeOverBudget:
 		return s, retryDecision{avoid: true}
 	case f.cause == causeLost && f.retries > 0 && s.outages < maxOutages:
 		// This may be the start of an outage. If all providers stop at once, the call must keep its retries to wait for their return.
-		s.counted--
+		s.countedSends--
 		s.outages++
-		return s, retryDecision{again: s.counted <= f.retries}
+		return s, retryDecision{again: s.countedSends <= f.retries}
 	case f.failedTrial: // Testing an ejected provider must not cost the client a retry.
-		s.counted--
+		s.countedSends--
 		return s, retryDecision{again: true, avoid: true}
 	}
 	worthwhile := f.code != codes.DeadlineExceeded && (f.cause != causeStatus || worthAnotherProvider(f.code))
-	return s, retryDecision{again: worthwhile && s.counted <= f.retries, avoid: true}
+	return s, retryDecision{again: worthwhile && s.countedSends <= f.retries, avoid: true}
 }
 
 // idempotent hooks change nothing, so two providers may be asked.

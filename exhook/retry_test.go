@@ -39,13 +39,13 @@ func TestHowOftenACallIsSent(t *testing.T) {
 		"a message is lost":                 {failedSend{hook: publish, cause: causeLost, code: codes.Unavailable, retries: 2}, 1, 0},
 		"a message fails a trial":           {failedSend{hook: publish, code: codes.Unavailable, failedTrial: true, retries: 2}, 1, 0},
 		"a message crosses GOAWAY":          {failedSend{hook: publish, cause: causeUnsent}, 1 + maxUnprocessed, 1 + maxUnprocessed},
-		"a message is refused":              {failedSend{hook: publish, cause: causeRefused, replaceable: true}, 1 + maxUnprocessed, 0},
+		"a message is refused":              {failedSend{hook: publish, cause: causeRefused, hasOtherProvider: true}, 1 + maxUnprocessed, 0},
 		"its only provider refuses it":      {failedSend{hook: publish, cause: causeRefused}, 1 + maxUnprocessed, 1},
 		"another service's call fails":      {failedSend{hook: other, code: codes.Unavailable, retries: 2}, 1, 0},
 		"its call is lost":                  {failedSend{hook: other, cause: causeLost, code: codes.Unavailable, retries: 2}, 1, 0},
 		"its call is refused":               {failedSend{hook: other, cause: causeRefused, retries: 2}, 3, 0},
 		"its call crosses GOAWAY":           {failedSend{hook: other, cause: causeUnsent}, 1 + maxUnprocessed, 1 + maxUnprocessed},
-		"another provider may implement it": {failedSend{hook: other, cause: causeUnimplemented, replaceable: true}, unlimited, unlimited},
+		"another provider may implement it": {failedSend{hook: other, cause: causeUnimplemented, hasOtherProvider: true}, unlimited, unlimited},
 		"no provider implements it":         {failedSend{hook: other, cause: causeUnimplemented, retries: 2}, 1, 1},
 
 		"an early notification gets UNAVAILABLE": {failedSend{hook: connected, isNotification: true, code: codes.Unavailable}, maxDeliveries, 0},
@@ -60,7 +60,7 @@ func TestHowOftenACallIsSent(t *testing.T) {
 		var s sendCounts
 		sent, returned := 0, 0
 		for v := (retryDecision{again: true}); v.again && sent < unlimited; sent++ {
-			s.counted++
+			s.countedSends++
 			if s, v = decideRetry(s, c.failedSend); !v.avoid {
 				returned++
 			}
@@ -80,20 +80,20 @@ func TestFailuresOfDifferentKindsShareTheirCounts(t *testing.T) {
 		again bool
 	}{
 		"an unprocessed send uses up no retry": {
-			sendCounts{counted: 2}, failedSend{hook: hook.MessagePublish, cause: causeUnsent}, sendCounts{counted: 1, unprocessed: 1, repeatable: true}, true,
+			sendCounts{countedSends: 2}, failedSend{hook: hook.MessagePublish, cause: causeUnsent}, sendCounts{countedSends: 1, unprocessed: 1, repeatable: true}, true,
 		},
 		"a message that may have been processed is no longer repeatable": {
-			sendCounts{counted: 1, repeatable: true}, failedSend{hook: hook.MessagePublish, code: codes.Unavailable, retries: 1},
-			sendCounts{counted: 1}, false,
+			sendCounts{countedSends: 1, repeatable: true}, failedSend{hook: hook.MessagePublish, code: codes.Unavailable, retries: 1},
+			sendCounts{countedSends: 1}, false,
 		},
 		"a hedge uses up a retry": {
-			sendCounts{counted: 2}, failedSend{hook: login, code: codes.Unavailable, retries: 1}, sendCounts{counted: 2, repeatable: true}, false,
+			sendCounts{countedSends: 2}, failedSend{hook: login, code: codes.Unavailable, retries: 1}, sendCounts{countedSends: 2, repeatable: true}, false,
 		},
 		"an outage restores the retries": {
-			sendCounts{counted: 3, repeatable: true}, failedSend{cause: causeOutage, providers: 2}, sendCounts{outages: 1, repeatable: true}, true,
+			sendCounts{countedSends: 3, repeatable: true}, failedSend{cause: causeOutage, providers: 2}, sendCounts{outages: 1, repeatable: true}, true,
 		},
 		"an outage does not repeat a message": {
-			sendCounts{counted: 1}, failedSend{cause: causeOutage, providers: 2}, sendCounts{outages: 1}, false,
+			sendCounts{countedSends: 1}, failedSend{cause: causeOutage, providers: 2}, sendCounts{outages: 1}, false,
 		},
 		"each provider allows one more outage": {
 			sendCounts{outages: 4, repeatable: true}, failedSend{cause: causeOutage, providers: 2}, sendCounts{outages: 5, repeatable: true}, true,

@@ -7,17 +7,16 @@ import "time"
 //
 // A call's delay is how much longer it took than usual; see [baseline]. Its load is the number of hook calls in flight when it was sent.
 
-// round sums up the calls of the current round.
 type round struct {
-	began            time.Time
-	calls            int
-	totalLoad        int
-	totalTime        time.Duration
-	minDelay         time.Duration
-	minTimeout       time.Duration
-	decidingCalls    int           // The calls whose response EMQX acts on.
-	expiredCalls     int           // Those of them that have expired.
-	leastDelayedTime time.Duration // The duration of the call with minDelay.
+	began                time.Time
+	calls                int
+	totalLoad            int
+	totalTime            time.Duration
+	minDelay             time.Duration
+	minTimeout           time.Duration
+	decidingCalls        int // The calls whose response EMQX acts on.
+	expiredDecidingCalls int
+	leastDelayedTime     time.Duration // The duration of the call with minDelay.
 }
 
 const (
@@ -25,14 +24,13 @@ const (
 	// last long enough that a short stall does not delay all of them.
 	roundCalls = 12
 	roundTime  = 100 * time.Millisecond
-	// The limit is enforced only while the provider is overloaded. Calls can be rare then, so a round that has lasted enforcedRoundTime
-	// needs fewer of them.
+	// An overloaded provider, whose limit is enforced, may finish few calls. So a round that has lasted enforcedRoundTime needs fewer.
 	enforcedRoundCalls = 3
 	enforcedRoundTime  = time.Second
 	// Calls expire in bursts. To measure their true proportion, a round with expired calls lasts at least expiryRoundTime.
 	expiryRoundTime = time.Second
 
-	// toleratedDelay is the normal value of [measurement.tolerance]. It adds up over a login's calls, at most five.
+	// toleratedDelay is the normal value of [measurement.tolerance]. One MQTT login can suffer it in up to five calls.
 	toleratedDelay    = 250 * time.Millisecond
 	minToleratedDelay = 50 * time.Millisecond
 )
@@ -48,12 +46,12 @@ func (r *round) add(now time.Time, s sample, delay time.Duration) {
 		r.minDelay, r.leastDelayedTime = delay, s.took
 	}
 	r.minTimeout = min(r.minTimeout, s.timeout)
-	if limitClassOf(s.hook) == otherHookClass {
+	if limitClassOf(s.hook) == otherHookClass { // EMQX ignores the response.
 		return
 	}
 	r.decidingCalls++
-	if s.expired {
-		r.expiredCalls++
+	if s.expiredAtProvider {
+		r.expiredDecidingCalls++
 	}
 }
 
@@ -63,7 +61,7 @@ func (r *round) complete(now time.Time, limitEnforced bool) bool {
 	if limitEnforced && age >= enforcedRoundTime {
 		return r.calls >= enforcedRoundCalls
 	}
-	if r.expiredCalls > 0 && age < expiryRoundTime {
+	if r.expiredDecidingCalls > 0 && age < expiryRoundTime {
 		return false
 	}
 	if r.calls < roundCalls || age < roundTime {
@@ -79,7 +77,7 @@ func (r *round) measure() measurement {
 		took:        max(r.totalTime/time.Duration(r.calls), time.Millisecond),
 		delay:       max(r.minDelay, 0),
 		timeout:     r.minTimeout,
-		mostExpired: 2*r.expiredCalls > r.decidingCalls,
+		mostExpired: 2*r.expiredDecidingCalls > r.decidingCalls,
 		spread:      r.totalTime/time.Duration(r.calls) - r.leastDelayedTime,
 	}
 }
@@ -107,8 +105,8 @@ func (m measurement) tolerance() time.Duration {
 	return min(wanted, affordable)
 }
 
-// targetTime is the call duration that a reduced limit aims at: the work plus a short queue. It counts only 7/8 of workTime, because
-// workTime may be too high. That happens if the baseline was measured while other mqedge processes kept a queue at the provider.
+// targetTime is the call duration that a reduced limit aims at: the work plus a short queue. It counts only 7/8 of workTime, which
+// may include a queue that other mqedge processes caused while the baseline was measured.
 func (m measurement) targetTime() time.Duration {
 	return m.workTime()*7/8 + min(toleratedDelay, m.tolerance())/2
 }

@@ -23,7 +23,7 @@ func (u *Upstream) Run(ctx context.Context) {
 
 	pacer, changed := u.providers.tickPacer, u.providers.pool.Changed()
 	u.do(u.tick)
-	postTick := func() { u.loop.Do(func(*grpcrelay.Group) { u.tick() }) } // u.do would request another tick each time.
+	postTick := func() { u.loop.Do(func(*grpcrelay.Group) { u.tick() }) } // Not u.do, whose wake-up requests another tick.
 	working.Go(func() { pacer.Run(ctx, postTick) })
 	for ctx.Err() == nil {
 		select {
@@ -48,8 +48,8 @@ func (u *Upstream) Run(ctx context.Context) {
 	writing.Wait()
 }
 
-// tick does the periodic work: it connects providers, runs retries and timeouts, and publishes the status. It runs every
-// 100 ms after a call or a change until the upstream is settled, and otherwise at [beat.IdleInterval].
+// tick does the periodic work: it connects providers, runs retries and timeouts, and publishes the status. It runs every 100 ms, and slows
+// to [beat.IdleInterval] while the upstream has nothing to do; see settled.
 func (u *Upstream) tick() {
 	now := time.Now()
 	u.group.LimitMessages(u.rules.maxMessage)
@@ -62,7 +62,7 @@ func (u *Upstream) tick() {
 		u.loader.sendUnloads(p, now)
 		if usable := u.providers.maintainConnection(p, now); usable {
 			u.loader.sendDueLoads(p, now) // Retries each OnProviderLoaded that has failed.
-			u.loader.beginTrialIfDue(p)   // Tests an ejected provider.
+			u.loader.testEjectedIfDue(p)
 		}
 	}
 	if !u.providers.stopping {
@@ -71,25 +71,24 @@ func (u *Upstream) tick() {
 	u.loader.answerReadyLoads()
 	u.notifications.tick(now)
 	u.dispatcher.expireForHandover() // Fails queued calls that hold up an upgrade.
-	u.dispatcher.multiHookLogins = u.providers.hasMultiHookLogins()
-	u.dispatcher.lateLogins.tick(now) // Forgets logins whose calls expired a while ago.
+	u.dispatcher.sessionQueueFirst = u.providers.connackAwaitsSeveralHooks()
+	u.dispatcher.lateLogins.tick(now) // Forgets old timeouts of MQTT clients' hooks.
 	u.saveState()
 	u.publishStatus(now)
-	u.dispatcher.sendWaiting(evenIfFull)
+	u.dispatcher.sendWaiting(evenIfProvidersFull)
 	if !u.settled() {
 		u.providers.tickPacer.RequestTick()
 	}
 }
 
 // settled reports whether ticks may slow down: no call is in progress or undelivered, every provider has answered OnProviderLoaded, and no
-// EMQX node is being watched to see whether it has received its hooks.
+// EMQX node's connection is being watched after its OnProviderLoaded.
 func (u *Upstream) settled() bool {
 	return u.dispatcher.calls == 0 && u.notifications.length == 0 &&
 		!slices.ContainsFunc(u.status.Load().Providers, func(p ProviderStatus) bool { return !p.Loaded }) &&
-		!slices.ContainsFunc(u.nodes.all, func(n *node) bool { return n.loadConn != nil })
+		!slices.ContainsFunc(u.nodes.all, func(n *node) bool { return n.watchedConn != nil })
 }
 
-// stop closes the connections and opens no more.
 func (u *Upstream) stop() {
 	u.notifications.dropAll()
 	u.providers.close()
@@ -110,7 +109,7 @@ func (u *Upstream) dial(ctx context.Context, d dialRequest) {
 			}
 		}
 		o := grpcrelay.ProviderOptions{TLS: d.settings.TLS, Authority: d.settings.Authority(d.provider.addr), Changed: changed}
-		if u.hooksAware {
+		if u.handlesHooks {
 			o.Rewrite = u.rules.rewrite
 		}
 		err = u.loop.AddProvider(nc, o, func(conn *grpcrelay.Provider) { u.providers.connectionOpened(d, conn, took) })
@@ -143,7 +142,7 @@ func (u *Upstream) restoreState() {
 // applyState restores the saved hooks and EMQX nodes, except where this process knows something newer. It does nothing if the
 // upstream is no longer configured to handle hooks.
 func (u *Upstream) applyState(s hook.State) {
-	if !u.hooksAware {
+	if !u.handlesHooks {
 		return
 	}
 	u.hooks.restore(s.Versions)
@@ -154,7 +153,6 @@ func (u *Upstream) applyState(s hook.State) {
 	u.hooks.merge(u.providers.all)
 }
 
-// saveState queues a changed state for writing.
 func (u *Upstream) saveState() {
 	if u.stateChanged && u.rules.stateFile != "" {
 		u.stateChanged = false

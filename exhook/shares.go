@@ -3,9 +3,9 @@ package exhook
 import "github.com/mqedge/mqedge/balancer"
 
 // gRPC calls that no provider (hook server) can take yet wait in queues, one for each [priority]. This file keeps the higher priorities
-// from starving the lower ones. Each priority except priorityLateLogin is guaranteed a share of a provider's calls in flight; see
-// [priority.share]. The priorities of a login (connect, authenticate and session) form a group with one share. Every other priority is a
-// group by itself.
+// from starving the lower ones. Each priority is guaranteed a share of a provider's calls in flight, except for MQTT logins in which a
+// call has timed out; see [priority.share]. Connect, authenticate and session form a group with one share. Every other priority is a
+// group by itself. A group is identified by one of its priorities.
 //
 // A provider has two bounds: an adaptive [limit], and a fixed capacity that HTTP/2 streams, MaxConnections and [Limits] set. A call within
 // its share may exceed the adaptive limit, but never the capacity. If the highest priority took all free capacity, no share could be
@@ -18,7 +18,7 @@ func (c capacity) cappedBy(bound, used int) capacity {
 	return capacity{total: min(c.total, bound), free: min(c.free, bound-used)}
 }
 
-// capacity returns the fixed capacity of a ready provider for a class of calls.
+// capacity returns the fixed capacity of a ready provider for the calls that share one maximum in [Limits].
 func (s *providerSet) capacity(p *provider, c limitClass) capacity {
 	fixed := capacity{total: p.conn.InFlight() + p.conn.FreeStreams(), free: p.conn.FreeStreams()}
 	if p.maxCalls > 0 {
@@ -41,15 +41,15 @@ func (s *providerSet) belowShare(p *provider, prio priority, waiting int) bool {
 		usable.total = min(usable.total, p.limit.size)
 	}
 	scarce := usable.free > 0 && usable.free <= waiting
-	return scarce && p.inFlightByGroup[prio.group()] < prio.share(usable.total)
+	return scarce && p.inFlightByShare[prio.shareGroup()] < prio.share(usable.total)
 }
 
 // sendGuaranteedShares sends queued calls of the priorities that are below their share. It serves the groups round-robin, because a
 // provider with little capacity cannot hold all shares at once.
 func (d *dispatcher) sendGuaranteedShares() {
 	for misses := 0; misses < int(numPriorities) && d.waitingCalls() > 0; {
-		d.lastGroupServed = (d.lastGroupServed + 1) % numPriorities
-		if d.sendForGroup(d.lastGroupServed) {
+		d.lastGroupTried = (d.lastGroupTried + 1) % numPriorities
+		if d.sendForGroup(d.lastGroupTried) {
 			misses = 0
 		} else {
 			misses++
@@ -59,8 +59,8 @@ func (d *dispatcher) sendGuaranteedShares() {
 
 // sendForGroup sends one call from the queues of a group, and reports whether it has done so.
 func (d *dispatcher) sendForGroup(group priority) bool {
-	for _, p := range servingOrder(d.multiHookLogins) {
-		if p.group() == group && d.sendForShare(p) {
+	for _, prio := range servingOrder(d.sessionQueueFirst) {
+		if prio.shareGroup() == group && d.sendForShare(prio) {
 			return true
 		}
 	}
@@ -74,7 +74,7 @@ func (d *dispatcher) sendForShare(prio priority) bool {
 	}
 	q := &d.waiting[prio]
 	c := q.head()
-	if c == nil || c.awaitsRecheck {
+	if c == nil || c.awaitsRecheck { // It waits for the test of a provider.
 		return false
 	}
 	p, lease, state := d.providers.pickForShare(&c.requirements, d.waitingCalls())
@@ -86,9 +86,9 @@ func (d *dispatcher) sendForShare(prio priority) bool {
 }
 
 // sendForShare is like [dispatcher.sendForShare], for the next notification, which is a call that mqedge has already acknowledged.
-func (ns *notificationQueue) sendForShare(waiting int) bool {
+func (ns *notificationSender) sendForShare(waiting int) bool {
 	q := ns.ready.first // Each MQTT client has its own queue.
-	if q == nil || ns.hold.applies(q.key) {
+	if q == nil || ns.upgradeHold.applies(q.key) {
 		return false
 	}
 	p, lease, state := ns.providers.pickForShare(&q.first.requirements, waiting)
@@ -106,6 +106,6 @@ func (ns *notificationQueue) sendForShare(waiting int) bool {
 // pickForShare is like pick, but a provider counts as busy unless belowShare is true for it.
 func (s *providerSet) pickForShare(need *requirements, waiting int) (*provider, balancer.Lease, availability) {
 	stricter := *need
-	stricter.competingCalls = waiting
+	stricter.competingCalls = waiting // This makes pick check belowShare.
 	return s.pick(&stricter, allowUnhealthy)
 }

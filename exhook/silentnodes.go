@@ -17,7 +17,7 @@ const (
 	saveCallsEvery = time.Hour
 )
 
-// silentSince returns when the node last loaded or called its hooks. Older state files lack that time, so addedAt stands in.
+// silentSince returns when the node last loaded or called its hooks, which is hookStateSeenAt. Older state files lack that time.
 func (n *node) silentSince() time.Time {
 	if n.hookStateSeenAt.IsZero() {
 		return n.addedAt
@@ -37,8 +37,8 @@ func (r *nodeRegistry) saveLastCalls() {
 	r.stateChanged()
 }
 
-// forgetSilent drops the nodes that have made no call for maxSilence. It keeps nodes that lack their hooks, because those cannot make
-// calls. It also keeps the most recently active node: mqedge needs one OnProviderLoaded request to ask hook servers for their hooks.
+// forgetSilent drops the nodes that have made no call for maxSilence. A node with no hooks loaded is silent even while it runs, so it is
+// kept. So is the most recently active node, because mqedge replays its OnProviderLoaded to ask hook servers for their hooks.
 func (r *nodeRegistry) forgetSilent(now time.Time) {
 	withHooks := slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool { return n.hookState == HooksMissing })
 	if len(withHooks) == 0 {
@@ -46,7 +46,7 @@ func (r *nodeRegistry) forgetSilent(now time.Time) {
 	}
 	last := slices.MaxFunc(withHooks, func(a, b *node) int { return a.silentSince().Compare(b.silentSince()) })
 	for _, n := range withHooks {
-		isSilent := n.loadCall == nil && now.Sub(n.silentSince()) > maxSilence
+		isSilent := n.loadInProgress == nil && now.Sub(n.silentSince()) > maxSilence
 		if isSilent && n != last {
 			r.log.add(slog.LevelInfo, "forgetting an EMQX node that has made no call for a week", "node", n.broker.Node)
 			r.drop(n)

@@ -6,8 +6,8 @@ import "time"
 const StallTime = 30 * time.Second
 
 // stallDetector detects a stuck upstream: gRPC calls are queued, but no call begins or ends at any provider (gRPC server). For example,
-// endless streams may have used up max_connections. It watches the providers' counters, because each queued call may give up after a few
-// seconds.
+// endless streams may have used up max_connections. The age of the oldest call would not show this, because queued calls may give up
+// long before StallTime.
 type stallDetector struct {
 	sent                uint64    // The calls sent to all providers so far.
 	inFlight            int       // The calls in flight at all providers.
@@ -22,9 +22,9 @@ func (s *stallDetector) observe(now time.Time, status *Status) bool {
 		current.inFlight += status.Providers[i].InFlight
 	}
 	progressed := current.sent != s.sent || current.inFlight != s.inFlight
-	nobodyWaits := now.Sub(s.lastWait) > StallTime
-	if progressed || nobodyWaits {
-		*s = current
+	lastWaitTooOld := now.Sub(s.lastWait) > StallTime
+	if progressed || lastWaitTooOld {
+		*s = current // Also clears firstWait and lastWait.
 	}
 	if status.Waiting > 0 {
 		s.lastWait = now

@@ -20,7 +20,7 @@ type stateWriter struct {
 }
 
 type unsavedState struct {
-	file  string
+	file  string // "": write nothing, and clear the problem.
 	state hook.State
 }
 

@@ -22,7 +22,7 @@ type Status struct {
 	Hooks        []HookStatus     `json:"hooks"`         // The hooks that were called or registered.
 	Drift        []DriftStatus    `json:"drift"`         // The nodes whose loaded hooks differ from the registered ones.
 	Waiting      int              `json:"waiting"`       // calls that wait for a provider
-	EarlyWaiting int              `json:"early_waiting"` // Undelivered notifications: calls that mqedge has answered itself.
+	EarlyWaiting int              `json:"early_waiting"` // Undelivered notifications: calls that mqedge has acknowledged early.
 	Queues       []QueueStatus    `json:"queues"`        // In order of priority. A large queue of notifications is measured once a second.
 
 	Relay grpcrelay.Stats `json:"-"` // Counts of refused calls and of clients' protocol errors.
@@ -31,11 +31,11 @@ type Status struct {
 	// Unserved has the hooks in mqedge's configuration that no provider registers. It lists only hooks whose response EMQX acts on.
 	Unserved []hook.Hook `json:"-"`
 
-	expiredNonHooks  uint64
-	backlog          backlogStatus
-	callsByNodeLabel map[string]uint64
-	observations     []Observation // Whether each node has its hooks.
-	clientChecks     clientChecks
+	expiredNonHooks  uint64            // Queued calls, other than hooks, that timed out.
+	backlog          backlogStatus     // The queue of notifications.
+	callsByNodeLabel map[string]uint64 // For Prometheus.
+	observations     []Observation     // Whether each node has its hooks.
+	clientChecks     clientChecks      // Whether hooks authenticate or authorize.
 }
 
 // ProviderStatus describes one provider.
@@ -59,7 +59,7 @@ type ProviderStatus struct {
 	// LacksService is true if it responds to OnProviderLoaded with UNIMPLEMENTED or 404. Each ExHook version is its own gRPC service.
 	LacksService bool `json:"-"`
 
-	specs [hook.V3 + 1][]hook.Spec // what Hooks describes, by version
+	specs [hook.V3 + 1][]hook.Spec // Hooks in structured form, by ExHook version.
 }
 
 // NodeStatus describes one EMQX node.
@@ -95,8 +95,8 @@ func newStatus(name string) *Status {
 
 // publishStatus builds a new snapshot for other goroutines. It runs in the event loop.
 func (u *Upstream) publishStatus(now time.Time) {
-	s, nodes := newStatus(u.name), u.nodes.visible()
-	if u.group != nil { // A call can arrive, and change a node's hooks, before the first event of Run.
+	s, nodes := newStatus(u.name), u.nodes.shownInStatus()
+	if u.group != nil { // It is nil if a call arrives before Run has started.
 		s.Relay = u.group.Stats()
 	}
 	s.EarlyWaiting = u.notifications.length
@@ -108,7 +108,7 @@ func (u *Upstream) publishStatus(now time.Time) {
 	notUnloaded := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.unloaded() })
 	for _, p := range u.providers.all {
 		status := p.status(notUnloaded, now)
-		status.addReason(u.providers.standbyReason(p, notUnloaded))
+		status.addReason(u.providers.versionMismatchReason(p, notUnloaded))
 		s.Providers = append(s.Providers, status)
 	}
 	for _, n := range nodes {
@@ -148,14 +148,14 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 		s.addReason(hookLoad.problem)
 		s.LacksService = s.LacksService || hookLoad.lacksVersion
 		if hookLoad.state == loadInFlight {
-			s.addReason(waitsForLoaded)
+			s.addReason(reasonNoAnswerYet)
 		}
 	}
 	s.Loaded = p.ready && len(s.Nodes) == len(nodes)
 	for v := hook.V1; v <= hook.V3; v++ {
-		if p.hasRegistered(v) {
-			s.specs[v] = p.specs[v]
-			for _, name := range describeHooks(p.specs[v]) {
+		if p.hasRegisteredHooks(v) {
+			s.specs[v] = p.hookSpecs[v]
+			for _, name := range describeHooks(p.hookSpecs[v]) {
 				if text := p.versions.negotiatedFor(v).String() + " " + name; !slices.Contains(s.Hooks, text) {
 					s.Hooks = append(s.Hooks, text)
 				}
@@ -175,7 +175,7 @@ func (p *ProviderStatus) addReason(text string) {
 	}
 }
 
-const waitsForLoaded = "has not answered OnProviderLoaded yet"
+const reasonNoAnswerYet = "has not answered OnProviderLoaded yet"
 
 // reason returns why a provider is not connected. For a connected one, it returns the progress of its [trial] after an ejection, or "".
 func (p *provider) reason(now time.Time) string {
@@ -186,7 +186,7 @@ func (p *provider) reason(now time.Time) string {
 		return "connecting"
 	case p.err != nil:
 		text := "not connected: " + p.err.Error()
-		if wait := p.dialAt.Sub(now); wait > 0 {
+		if wait := p.nextDialAt.Sub(now); wait > 0 {
 			text += fmt.Sprintf(", next try in %v", max(wait.Round(100*time.Millisecond), 100*time.Millisecond))
 		}
 		return text

@@ -13,16 +13,16 @@ import (
 )
 
 // trial gradually returns a provider (hook server) to service after it was ejected for failing calls. A health check does not prove that
-// the provider works again, because gRPC libraries answer it even if all handlers are stuck. So the provider must also pass these steps:
+// the provider works again, because gRPC libraries answer it even if all handlers are stuck. So a trial has three steps:
 //
-//  1. It answers a copy of an EMQX node's OnProviderLoaded call. That call runs a handler, but affects no client. The ejection then ends.
+//  1. It answers a copy of an EMQX node's OnProviderLoaded call. That runs a handler, but affects no client. The pool then restores it.
 //  2. It answers idempotent hooks, one at a time. If it fails or is slow, another provider answers the client.
 //  3. It answers any hooks, one at a time.
 //
-// It gets no retries of other providers' calls, and a single failure ejects it again. These restrictions do not apply to calls that no
-// other provider can take.
+// In steps 2 and 3, which this struct tracks, the provider gets no retries of other providers' calls, and a single failure ejects it again.
+// Calls that no other provider can take are not restricted.
 type trial struct {
-	active   bool // Steps 2 and 3 apply.
+	active   bool
 	began    time.Time
 	answered int
 }
@@ -39,13 +39,13 @@ const (
 
 func (t *trial) activate() { *t = trial{active: true, began: time.Now()} }
 
-// includes reports whether a call that has just ended was sent during the trial. took is the call's duration.
-func (t *trial) includes(took time.Duration) bool {
+// activeForAtLeast reports, given the duration of a call that has just ended, whether the call was sent during the trial.
+func (t *trial) activeForAtLeast(took time.Duration) bool {
 	return t.active && took <= time.Since(t.began)
 }
 
 func (t *trial) callAnswered(took time.Duration) {
-	if t.includes(took) {
+	if t.activeForAtLeast(took) {
 		t.answered++
 		t.active = t.answered < trialCalls
 	}
@@ -59,10 +59,11 @@ func (t *trial) reason() string {
 	return fmt.Sprintf("on trial after an ejection: %d of %d calls answered", t.answered, trialCalls)
 }
 
-// beginTrialIfDue runs step 1 if the pool says that a trial is due, which happens at most once per fail_timeout.
-func (l *loader) beginTrialIfDue(p *provider) {
+// testEjectedIfDue runs step 1 if the pool says that a trial is due, which happens at most once per fail_timeout.
+func (l *loader) testEjectedIfDue(p *provider) {
 	step1InFlight := p.trialNode != nil
-	if l.rules.Hooks == nil || step1InFlight || p.conn.FreeStreams() == 0 {
+	hooksDisabled := l.rules.Hooks == nil
+	if hooksDisabled || step1InFlight || p.conn.FreeStreams() == 0 {
 		return
 	}
 	lease, due := l.providers.pool.TakeTrial(p.id)
@@ -81,7 +82,7 @@ func (l *loader) beginTrialIfDue(p *provider) {
 	err := l.call(p, n, hook.ProviderLoaded, n.request, func(r grpcrelay.Response) {
 		p.trialNode = nil
 		p.releaseUnload(n) // The node's OnProviderUnloaded may have waited for this call.
-		p.trial.activate() // Even after a failure, which does not end the ejection.
+		p.trial.activate() // After a failure, the provider stays ejected, with steps 2 and 3 still ahead.
 		if r.Code == codes.OK || r.Code == codes.Unimplemented {
 			lease.Done(balancer.Served)
 			return
@@ -106,7 +107,7 @@ func (p *provider) trialAdmits(need *requirements) bool {
 		return true
 	}
 	// A provider without idempotent hooks skips step 2.
-	return !slices.ContainsFunc(p.specs[need.version], func(s hook.Spec) bool {
+	return !slices.ContainsFunc(p.hookSpecs[need.version], func(s hook.Spec) bool {
 		h, _ := hook.Named(need.version, s.Name)
 		return idempotent(h)
 	})

@@ -28,7 +28,7 @@ func (l *loader) handleProviderUnloaded(rpc *grpcrelay.Call, m hook.Method, name
 	request := slices.Clone(rpc.Message())
 	n := l.nodes.find(m.Version, name)
 	if n == nil { // it loaded its hooks before this process started
-		n = l.nodes.addCaller(m, name, request)
+		n = l.nodes.addCallingNode(m, name, request)
 	}
 	source := rpc.Source()
 	rpc.Reply([]byte(hook.EmptySuccess))
@@ -44,7 +44,7 @@ func (l *loader) handleProviderUnloaded(rpc *grpcrelay.Call, m hook.Method, name
 	l.log.add(slog.LevelInfo, "an EMQX node is unloading its hooks", "node", n.broker.Node)
 	for _, p := range l.providers.all {
 		// A provider that is reconnecting may have received OnProviderLoaded on its previous connection.
-		knowsNode := p.hookLoads[n.slot].state != loadNotSent || !p.ready && p.hasRegistered(l.rules.preferredVersion(n.version))
+		knowsNode := p.hookLoads[n.slot].state != loadNotSent || !p.ready && p.hasRegisteredHooks(l.rules.preferredVersion(n.version))
 		if !knowsNode || p.unloads[n.broker.Node] != nil {
 			continue
 		}

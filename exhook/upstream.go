@@ -21,10 +21,10 @@ import (
 // outside it.
 type Upstream struct {
 	name           string
-	hooksAware     bool // Settings.Hooks is set, so EMQX's ExHook calls get special handling.
+	handlesHooks   bool // Settings.Hooks is set, so EMQX's ExHook calls get special handling.
 	loop           Loop
 	budget         *budget.Budget
-	onHooksChanged func() // Called when a node has lost or regained its hooks.
+	onHooksChanged func() // Options.Observed
 	inheritedState []byte // Options.State; used by Run only
 
 	// Only the event loop uses these. Each component refers only to those above it, except through callbacks.
@@ -34,7 +34,7 @@ type Upstream struct {
 	hooks         *hookTable
 	providers     *providerSet
 	loader        *loader
-	notifications *notificationQueue
+	notifications *notificationSender
 	dispatcher    *dispatcher
 	stall         stallDetector
 	stateChanged  bool            // since the state file was written
@@ -53,7 +53,7 @@ func New(o Options, loop Loop) *Upstream {
 	r := newRules(o.Settings)
 	log := &eventLog{logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), upstream: o.Name, pool: o.Pool, lines: make(chan logLine, 256)}
 	u := &Upstream{
-		name: o.Name, hooksAware: o.Hooks != nil, loop: loop, budget: cmp.Or(o.Budget, budget.New()),
+		name: o.Name, handlesHooks: o.Hooks != nil, loop: loop, budget: cmp.Or(o.Budget, budget.New()),
 		onHooksChanged: o.Observed, inheritedState: o.State,
 		rules: r, log: log, stateFile: &stateWriter{log: log, wake: make(chan struct{}, 1)},
 	}
@@ -65,16 +65,16 @@ func New(o Options, loop Loop) *Upstream {
 		rules: r, log: log, pool: o.Pool, hooks: u.hooks, tickPacer: beat.NewPacer(tickEvery),
 		dials: make(chan dialRequest, 64), emptySince: time.Now(), connections: make(map[*grpcrelay.Provider]struct{}),
 	}
-	// The providers and the hook table must forget what they know of a node when it changes.
-	u.nodes.resetSlot = u.providers.resetSlot
-	u.nodes.onLoadElsewhere = u.hooks.forgetLastSent
+	u.nodes.resetSlot = u.providers.resetSlot            // Clears the providers' state for one EMQX node.
+	u.nodes.forgetLastSentHooks = u.hooks.forgetLastSent // For when a node has got its hooks from another process.
 	u.loader = &loader{
 		rules: r, log: log, nodes: u.nodes, hooks: u.hooks, providers: u.providers,
 		pending: make(map[*grpcrelay.Call]*incomingLoad),
 	}
-	u.notifications = &notificationQueue{
+	u.notifications = &notificationSender{
 		rules: r, stats: &u.stats, nodes: u.nodes, providers: u.providers, loader: u.loader,
-		byClient: make(map[balancer.Key]*clientQueue), memory: u.budget.Meter(budget.Notification), hold: hold{all: o.HoldNotifications},
+		byClient: make(map[balancer.Key]*clientQueue), memory: u.budget.Meter(budget.Notification),
+		upgradeHold: upgradeHold{allClients: o.HoldNotifications},
 	}
 	u.dispatcher = &dispatcher{
 		rules: r, log: log, stats: &u.stats, nodes: u.nodes, providers: u.providers, loader: u.loader,
@@ -83,17 +83,17 @@ func New(o Options, loop Loop) *Upstream {
 	for v := hook.V1; v <= hook.V3; v++ {
 		u.nodes.byName[v] = make(map[string]*node)
 	}
-	u.hooks.updateAssumedHooks()
+	u.hooks.updateAssumedHooks() // They apply until a provider has listed its hooks.
 	u.status.Store(newStatus(o.Name))
 	return u
 }
 
 // Relay returns the options for creating this upstream's [grpcrelay.Group]. The caller may fill in the unset fields.
 func (u *Upstream) Relay() grpcrelay.Options {
-	// NeedsHeader is set because EMQX 4.3 to 5.0 overlook a trailers-only response, and wait for their whole timeout. Their calls can
-	// reach an upstream without Hooks too.
+	// hook.InService matches ExHook's paths. Their responses need a header, even in an upstream without Hooks, because EMQX 4.3 to 5.0
+	// overlook a trailers-only response and wait for their whole timeout.
 	o := grpcrelay.Options{Handler: u.dispatcher, Margin: deadlineMargin, Budget: u.budget, Essential: isEssential, NeedsHeader: hook.InService}
-	if u.hooksAware {
+	if u.handlesHooks {
 		o.Buffered = func(path string) bool {
 			_, known := hook.ParseMethod(path)
 			return known
@@ -112,7 +112,7 @@ func isEssential(path string) bool {
 // Configure replaces the settings. Connections, registered hooks and calls in progress stay.
 func (u *Upstream) Configure(s Settings) {
 	switch {
-	case !u.hooksAware:
+	case !u.handlesHooks:
 		s.Hooks = nil
 	case s.Hooks == nil:
 		s.Hooks = &Hooks{}
@@ -126,15 +126,15 @@ func (u *Upstream) Configure(s Settings) {
 		if r.stateFile == "" && old.stateFile != "" {
 			u.stateFile.cancel()
 		}
-		requestsDiffer := r.callAs != old.callAs || u.hooksAware && !r.Calls.Equal(old.Calls)
+		requestsDiffer := r.callAs != old.callAs || u.handlesHooks && !r.Calls.Equal(old.Calls)
 		if requestsDiffer { // A provider may now respond differently to OnProviderLoaded.
 			u.loader.reloadAll()
 		}
 	})
 }
 
-// Drain waits until no call is in progress, and those that mqedge has answered itself are delivered. Then it drains the connections to
-// providers. If ctx ends first, it returns ctx's error. The caller must have drained the connections of clients before.
+// Drain waits until no call is in progress, and providers have received the calls that mqedge acknowledged early. Then it drains their
+// connections. If ctx ends first, it returns ctx's error. The caller must have drained the connections of clients before.
 func (u *Upstream) Drain(ctx context.Context) error {
 	idle := make(chan struct{})
 	if !u.do(func() { u.idleWaiters = append(u.idleWaiters, idle) }) {
@@ -183,7 +183,6 @@ func (u *Upstream) await(ctx context.Context, done func() bool) bool {
 	}
 }
 
-// endTurn is called at the end of each turn of the loop.
 func (u *Upstream) endTurn() {
 	if u.nodes.hooksChanged { // Do not wait for the next tick, because clients would reach a node without hooks meanwhile.
 		u.nodes.hooksChanged = false

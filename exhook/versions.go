@@ -22,16 +22,16 @@ import (
 // versionState is what is known about the protocol versions of one provider. Each OnProviderLoaded negotiates again, so this state is
 // neither saved nor handed over. The first two arrays are indexed by version, and the third by hook.
 type versionState struct {
-	substitute  [hook.V3 + 1]bool      // Calls of this version must be converted for the provider.
+	converted   [hook.V3 + 1]bool      // Calls of this version must be converted for the provider.
 	succeededAt [hook.V3 + 1]time.Time // When a call that was sent in this version last succeeded.
 	rechecked   [maxHooks]bool         // UNIMPLEMENTED for this hook has caused a new negotiation. A success of the hook clears it.
 }
 
-func (s *versionState) isSubstitute(v hook.Version) bool { return s.substitute[v] }
+func (s *versionState) needsConversion(v hook.Version) bool { return s.converted[v] }
 
 // negotiatedFor returns the version in which the provider gets the calls of version v.
 func (s *versionState) negotiatedFor(v hook.Version) hook.Version {
-	if s.substitute[v] {
+	if s.converted[v] {
 		return v.Compatible()
 	}
 	return v
@@ -41,7 +41,8 @@ func (s *versionState) negotiatedFor(v hook.Version) hook.Version {
 // Hooks.CallAs has turned negotiation off.
 func (r *rules) compatibleVersion(v hook.Version) (hook.Version, bool) {
 	other := v.Compatible()
-	return other, r.callAs == 0 && other != v
+	const unset = 0
+	return other, r.callAs == unset && other != v
 }
 
 // negotiate sends a node's OnProviderLoaded to a provider in the offered version, and does not wait for the response. Callers offer the
@@ -70,14 +71,13 @@ func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
 	})
 }
 
-// recordVersion records the version in which a provider has accepted an OnProviderLoaded of version v. The caller must register the
-// provider's hooks next.
+// recordVersion records that the provider takes calls of version v in the accepted version. The caller must call recordHooks next.
 func (l *loader) recordVersion(p *provider, v, accepted hook.Version) {
 	if p.versions.negotiatedFor(v) == accepted {
 		return
 	}
-	p.versions.substitute[v] = accepted != v
-	p.wantedHooks[v] = nil // The valid hooks depend on the version, so even an unchanged list must be registered again.
+	p.versions.converted[v] = accepted != v
+	p.wantedHooks[v] = nil // Makes recordHooks process even an unchanged list, because the valid hooks depend on the version.
 	l.log.add(slog.LevelInfo, "negotiated the ExHook protocol version with a hook server",
 		"endpoint", p.addr, "protocol", v.String(), "called_as", accepted.String())
 }
