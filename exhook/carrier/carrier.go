@@ -1,7 +1,6 @@
-// Package carrier connects a gRPC upstream to its sockets. Package exhook decides where each call goes, and package grpcrelay speaks
-// HTTP/2, but neither of them reads or writes a socket. A [Carrier] runs both in one event loop of package relay. It passes them the bytes
-// that arrive from clients, such as EMQX nodes, and from providers, which are the gRPC servers. Package edge creates one Carrier for each
-// gRPC upstream.
+// Package carrier does the socket I/O for an [exhook.Upstream], the load balancer for one group of gRPC servers (providers). Package exhook
+// decides where each call goes, and package grpcrelay speaks HTTP/2. A [Carrier] runs both in one event loop of package relay, and passes
+// them the bytes from providers and from clients, such as EMQX nodes. Package edge creates one Carrier for each gRPC upstream.
 //
 // All events of an upstream happen in that one loop, one event at a time, so the upstream needs no locks. Each turn (iteration) of the
 // loop ends with one write for each connection. Ten responses that become ready for a connection in the same turn cost one system call.
@@ -30,7 +29,7 @@ type Carrier struct {
 	*exhook.Upstream
 	budget          *budget.Budget
 	grpcGroup       *grpcrelay.Group
-	loop            relay.Group
+	loop            relay.Group                     // The carrier's handle on its event loop.
 	clients         map[*clientConn]bool            // Only the loop uses it.
 	handovers       map[*clientConn]pendingHandover // Only the loop uses it.
 	shutdownWaiters []chan struct{}                 // Closed when no client is left. Non-nil from Shutdown on. Only the loop uses it.
@@ -43,14 +42,14 @@ type Carrier struct {
 const tickEvery = 20 * time.Millisecond
 
 // New makes a carrier in the loop with this index. Its calls are charged to the budget of r. It starts nothing; call Run.
-func New(r *relay.Relay, loop int, o exhook.Options) *Carrier {
+func New(r *relay.Relay, loopIndex int, o exhook.Options) *Carrier {
 	c := &Carrier{budget: r.Budget(), pacer: beat.NewPacer(tickEvery), clients: make(map[*clientConn]bool), handovers: make(map[*clientConn]pendingHandover)}
 	o.Budget = c.budget
-	c.Upstream = exhook.New(o, events{c})
-	options := c.Upstream.Relay()
-	options.Handler = dispatcher{options.Handler}
-	c.grpcGroup = grpcrelay.NewGroup(options)
-	c.loop = r.NewGroup(relay.GroupOptions{Loop: loop, Turn: c.endTurn})
+	c.Upstream = exhook.New(o, loopAdapter{c})
+	grpcOptions := c.Upstream.Relay()
+	grpcOptions.Handler = linkDispatcher{grpcOptions.Handler} // Diverts the calls that are routed to another upstream.
+	c.grpcGroup = grpcrelay.NewGroup(grpcOptions)
+	c.loop = r.NewGroup(relay.GroupOptions{Loop: loopIndex, Turn: c.endTurn})
 	return c
 }
 
@@ -59,7 +58,7 @@ func (c *Carrier) tick() {
 	c.ticking = false
 }
 
-// keepTicking requests another tick while the group has deadlines to check.
+// keepTicking requests another tick while grpcGroup has deadlines to check.
 func (c *Carrier) keepTicking() {
 	if !c.ticking && c.grpcGroup.Busy() {
 		c.ticking = true
@@ -85,8 +84,8 @@ func (c *Carrier) Shutdown(ctx context.Context) error {
 	closed := make(chan struct{})
 	if !c.loop.Do(func() {
 		c.shutdownWaiters = append(c.shutdownWaiters, closed)
-		for d := range c.clients {
-			d.client.Drain()
+		for cc := range c.clients {
+			cc.client.Drain()
 		}
 		c.notifyIfNoClients()
 	}) {
@@ -110,34 +109,34 @@ func (c *Carrier) notifyIfNoClients() {
 	c.shutdownWaiters = c.shutdownWaiters[:0]
 }
 
-// Add takes ownership of a client's connection, as [relay.Group].Add does, and serves its calls. gate admits and routes each call, and may
-// be nil. It may only route to a [Destination]. Transferred bytes are added to counters. done is called once, when the
-// connection is closed, unless it is handed over to the next process; it must not block. The pair is a [relay.StreamPair].
+// Add takes ownership of a client's connection, as [relay.Group].Add does, and serves its calls. The returned handle is a
+// [relay.StreamPair]. gate, which may be nil, admits each call and may route it to a [Destination]. Transferred bytes are added to
+// counters. done must not block. It is called once when the connection closes, but not after a handover to the next process.
 func (c *Carrier) Add(client net.Conn, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
-	d := &clientConn{carrier: c, gate: gate, counters: counters, done: done}
-	if err := c.loop.Add(client, func(s relay.Stream) relay.Handler { return d.begin(s) }); err != nil {
+	cc := &clientConn{carrier: c, gate: gate, counters: counters, done: done}
+	if err := c.loop.Add(client, func(s relay.Stream) relay.Handler { return cc.begin(s) }); err != nil {
 		return nil, err
 	}
-	return d, nil
+	return cc, nil
 }
 
-// events implements [exhook.Loop].
-type events struct{ carrier *Carrier }
+// loopAdapter implements [exhook.Loop].
+type loopAdapter struct{ carrier *Carrier }
 
 // Do implements [exhook.Loop].
-func (e events) Do(f func(*grpcrelay.Group)) bool {
-	return e.carrier.loop.Do(func() { f(e.carrier.grpcGroup) })
+func (a loopAdapter) Do(f func(*grpcrelay.Group)) bool {
+	return a.carrier.loop.Do(func() { f(a.carrier.grpcGroup) })
 }
 
 // AddProvider implements [exhook.Loop]. nc is what [dial.Dialer.DialHTTP2] returned.
-func (e events) AddProvider(nc net.Conn, o grpcrelay.ProviderOptions, begun func(*grpcrelay.Provider)) error {
+func (a loopAdapter) AddProvider(nc net.Conn, o grpcrelay.ProviderOptions, onOpen func(*grpcrelay.Provider)) error {
 	conn := new(providerConn)
 	if dialled, ok := nc.(*dial.Conn); ok {
-		nc, conn.source = dialled.Commit()
+		nc, conn.source = dialled.Commit() // Takes over the socket and its local port.
 	}
-	err := e.carrier.loop.Add(nc, func(s relay.Stream) relay.Handler {
-		conn.Provider = e.carrier.grpcGroup.Provider(s, o)
-		begun(conn.Provider)
+	err := a.carrier.loop.Add(nc, func(s relay.Stream) relay.Handler {
+		conn.Provider = a.carrier.grpcGroup.Provider(s, o)
+		onOpen(conn.Provider)
 		return conn
 	})
 	if err != nil {
@@ -150,10 +149,10 @@ func (e events) AddProvider(nc net.Conn, o grpcrelay.ProviderOptions, begun func
 // providerConn is the [relay.Handler] of a connection to a provider.
 type providerConn struct {
 	*grpcrelay.Provider
-	source ports.Use // The local port.
+	source ports.Use
 }
 
-// Drained implements [relay.Handler].
+// Drained implements [relay.Handler]. The write buffer is empty again.
 func (p *providerConn) Drained() { p.Resume() }
 
 // Ended implements [relay.Handler].

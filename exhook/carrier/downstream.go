@@ -19,7 +19,7 @@ type clientConn struct {
 	stream   grpcrelay.Writer
 	client   *grpcrelay.Client
 	gate     grpcrelay.Gate     // may be nil
-	links    map[*Carrier]*link // To other upstreams, each of which has its own Carrier. Only the loop uses them.
+	links    map[*Carrier]*link // In-memory connections for calls that are routed to other upstreams. Only the loop uses them.
 	counters *relay.Counters
 	done     func(relay.Result)
 
@@ -31,63 +31,63 @@ type clientConn struct {
 }
 
 // begin starts serving a new connection. It runs in the loop.
-func (d *clientConn) begin(s grpcrelay.Writer) relay.Handler {
-	d.serve(s, d.carrier.grpcGroup.Client(output{d}))
-	return d
+func (cc *clientConn) begin(s grpcrelay.Writer) relay.Handler {
+	cc.register(s, cc.carrier.grpcGroup.Client(output{cc}))
+	return cc
 }
 
-// serve adds a connection to the carrier. It is new, or inherited in an upgrade.
-func (d *clientConn) serve(s grpcrelay.Writer, client *grpcrelay.Client) {
-	c := d.carrier
-	d.stream, d.client = s, client
-	if d.gate != nil {
-		d.client.SetGate(d)
+// register adds a new or inherited connection to the carrier.
+func (cc *clientConn) register(s grpcrelay.Writer, client *grpcrelay.Client) {
+	c := cc.carrier
+	cc.stream, cc.client = s, client
+	if cc.gate != nil {
+		cc.client.SetGate(cc)
 	}
-	c.clients[d] = true
+	c.clients[cc] = true
 	if shuttingDown := c.shutdownWaiters != nil; shuttingDown {
-		d.client.Drain()
+		cc.client.Drain()
 	}
 }
 
 // Admit implements [grpcrelay.Gate]. If the route chooses another upstream, the call's destination becomes the [link] to it.
-func (d *clientConn) Admit(h *grpcrelay.Header) grpcrelay.Admission {
-	a := d.gate.Admit(h)
+func (cc *clientConn) Admit(h *grpcrelay.Header) grpcrelay.Admission {
+	a := cc.gate.Admit(h)
 	if a.Destination != nil {
-		a.Destination = d.linkTo(a.Destination.(Destination).Carrier())
+		a.Destination = cc.linkTo(a.Destination.(Destination).Carrier())
 	}
 	return a
 }
 
 // HeaderTooLarge implements [grpcrelay.Gate].
-func (d *clientConn) HeaderTooLarge(authority, path string) { d.gate.HeaderTooLarge(authority, path) }
+func (cc *clientConn) HeaderTooLarge(authority, path string) { cc.gate.HeaderTooLarge(authority, path) }
 
 // Receive implements [relay.Handler].
-func (d *clientConn) Receive(b []byte) {
-	d.fromClient.Add(uint64(len(b)))
-	d.counters.FromClient.Add(uint64(len(b)))
-	d.client.Receive(b)
+func (cc *clientConn) Receive(b []byte) {
+	cc.fromClient.Add(uint64(len(b)))
+	cc.counters.FromClient.Add(uint64(len(b)))
+	cc.client.Receive(b)
 }
 
 // Drained implements [relay.Handler]. The write buffer is empty again.
-func (d *clientConn) Drained() { d.client.Resume() }
+func (cc *clientConn) Drained() { cc.client.Resume() }
 
 // Ended implements [relay.Handler].
-func (d *clientConn) Ended(err error) {
-	handedOver := errors.Is(err, relay.ErrReleased)
+func (cc *clientConn) Ended(err error) {
+	handedOver := errors.Is(err, relay.ErrReleased) // In an upgrade, the socket was released to the next process.
 	if handedOver {
-		d.client.HandedOver()
+		cc.client.HandedOver()
 	} else {
-		d.client.Ended(err)
+		cc.client.Ended(err)
 	}
-	for _, l := range d.links {
+	for _, l := range cc.links {
 		l.conn.Close()
 	}
-	delete(d.carrier.clients, d)
-	d.carrier.notifyIfNoClients()
-	d.mu.Lock()
-	d.ended = true
-	result := relay.Result{Reason: d.reason, FromClient: d.fromClient.Load(), ToClient: d.toClient.Load()}
-	d.mu.Unlock()
+	delete(cc.carrier.clients, cc)
+	cc.carrier.notifyIfNoClients()
+	cc.mu.Lock()
+	cc.ended = true
+	result := relay.Result{Reason: cc.reason, FromClient: cc.fromClient.Load(), ToClient: cc.toClient.Load()}
+	cc.mu.Unlock()
 	if handedOver { // the next process reports the end
 		return
 	}
@@ -99,37 +99,37 @@ func (d *clientConn) Ended(err error) {
 			result.Reason, result.Err = relay.ClientReset, err
 		}
 	}
-	d.done(result)
+	cc.done(result)
 }
 
 // Bytes implements [relay.Pair].
-func (d *clientConn) Bytes() (fromClient, toClient uint64) {
-	return d.fromClient.Load(), d.toClient.Load()
+func (cc *clientConn) Bytes() (fromClient, toClient uint64) {
+	return cc.fromClient.Load(), cc.toClient.Load()
 }
 
 // Close implements [relay.Pair]. It cancels calls in progress.
-func (d *clientConn) Close(reason relay.Reason) {
-	if d.setReason(reason) {
-		d.carrier.loop.Do(func() { d.client.Close() })
+func (cc *clientConn) Close(reason relay.Reason) {
+	if cc.setReason(reason) {
+		cc.carrier.loop.Do(func() { cc.client.Close() })
 	}
 }
 
 // CloseGracefully implements [relay.Pair]. It closes the connection once no call is in progress, because EMQX waits for its whole timeout
 // if a call is cut off. It ignores the time limit, since calls have their own deadlines.
-func (d *clientConn) CloseGracefully(reason relay.Reason, _ []byte, _ time.Duration) {
-	if d.setReason(reason) {
-		d.carrier.loop.Do(func() { d.client.Drain() }) // d.client is set by then, because the loop runs begin first.
+func (cc *clientConn) CloseGracefully(reason relay.Reason, _ []byte, _ time.Duration) {
+	if cc.setReason(reason) {
+		cc.carrier.loop.Do(func() { cc.client.Drain() }) // cc.client is set by then, because the loop runs begin first.
 	}
 }
 
 // setReason keeps the first reason for the end of the connection. It returns false if the connection has ended.
-func (d *clientConn) setReason(reason relay.Reason) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.reason == "" {
-		d.reason = reason
+func (cc *clientConn) setReason(reason relay.Reason) bool {
+	cc.mu.Lock()
+	defer cc.mu.Unlock()
+	if cc.reason == "" {
+		cc.reason = reason
 	}
-	return !d.ended
+	return !cc.ended
 }
 
 // output implements [grpcrelay.Writer] for a client's connection.

@@ -16,7 +16,7 @@ import (
 // process may be another version.
 type saved struct {
 	HTTP2                grpcrelay.SavedClient
-	Nodes                []hook.Loaded
+	Nodes                []hook.Loaded // The EMQX nodes that have just loaded their hooks on this connection.
 	FromClient, ToClient uint64
 }
 
@@ -26,12 +26,13 @@ type pendingHandover struct {
 	done     func(*relay.DetachedStream, relay.Stay)
 }
 
-// Detach implements [relay.StreamPair]. done gets the detached connection, or else the reason why it stays in this process.
-func (d *clientConn) Detach(within time.Duration, done func(*relay.DetachedStream, relay.Stay)) {
-	c := d.carrier
+// Detach implements [relay.StreamPair]. done gets the detached connection, or a [relay.Stay]: the reason why the connection stays in this
+// process. It gets neither if the event loop has ended.
+func (cc *clientConn) Detach(within time.Duration, done func(*relay.DetachedStream, relay.Stay)) {
+	c := cc.carrier
 	if !c.loop.Do(func() {
-		c.handovers[d] = pendingHandover{time.Now().Add(within), done}
-		d.client.PrepareHandover()
+		c.handovers[cc] = pendingHandover{time.Now().Add(within), done}
+		cc.client.PrepareHandover()
 	}) {
 		done(nil, "")
 	}
@@ -44,12 +45,12 @@ func (c *Carrier) endTurn() {
 	if len(c.handovers) == 0 {
 		return
 	}
-	for d, pending := range c.handovers {
+	for cc, pending := range c.handovers {
 		var detached *relay.DetachedStream
 		stays := relay.StaysBusy
-		switch d.client.HandoverState() {
+		switch cc.client.HandoverState() {
 		case grpcrelay.HandoverReady:
-			detached, stays = d.detach()
+			detached, stays = cc.detach()
 		case grpcrelay.HandoverClosing:
 			stays = relay.StaysEnding
 		case grpcrelay.HandoverWaiting:
@@ -59,27 +60,28 @@ func (c *Carrier) endTurn() {
 		case grpcrelay.HandoverStreaming: // A streaming call might run forever, so do not wait for it.
 		}
 		if detached == nil {
-			d.client.CancelHandover()
+			cc.client.CancelHandover()
 		}
-		delete(c.handovers, d)
+		delete(c.handovers, cc)
 		pending.done(detached, stays)
 	}
 	c.grpcGroup.Flush() // CancelHandover has resumed the calls that were held back.
 }
 
 // detach saves a connection without open calls.
-func (d *clientConn) detach() (*relay.DetachedStream, relay.Stay) {
+func (cc *clientConn) detach() (*relay.DetachedStream, relay.Stay) {
 	var state bytes.Buffer
 	err := gob.NewEncoder(&state).Encode(saved{
-		HTTP2: d.client.Save(), Nodes: d.carrier.NodesOf(d.client), FromClient: d.fromClient.Load(), ToClient: d.toClient.Load(),
+		HTTP2: cc.client.Save(), Nodes: cc.carrier.NodesOf(cc.client), FromClient: cc.fromClient.Load(), ToClient: cc.toClient.Load(),
 	})
 	if err != nil {
 		return nil, relay.StaysBusy
 	}
-	// The type assertion is safe: d.stream has another type only for a [link], and links are never handed over.
-	detached, stays := relay.DetachStream(d.stream.(relay.Stream), d.client.CancelHandover)
+	// cc.stream is a socket, because in-memory connections ([link]) are never handed over.
+	onResume := cc.client.CancelHandover
+	detached, stays := relay.DetachStream(cc.stream.(relay.Stream), onResume)
 	if detached != nil {
-		detached.Saved.Handler = state.Bytes()
+		detached.Saved.Handler = state.Bytes() // Adopt decodes it.
 	}
 	return detached, stays
 }
@@ -91,17 +93,17 @@ func (c *Carrier) Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counte
 		syscall.Close(fd)
 		return nil, fmt.Errorf("cannot decode the state of the gRPC connection: %w", err)
 	}
-	d := &clientConn{carrier: c, gate: gate, counters: counters, done: done}
-	d.fromClient.Store(state.FromClient)
-	d.toClient.Store(state.ToClient)
+	cc := &clientConn{carrier: c, gate: gate, counters: counters, done: done}
+	cc.fromClient.Store(state.FromClient)
+	cc.toClient.Store(state.ToClient)
 	err := relay.AdoptStream(c.loop, s, fd, func(s relay.Stream) relay.Handler {
-		d.serve(s, c.grpcGroup.RestoreClient(output{d}, state.HTTP2))
-		c.AdoptNodes(d.client, state.Nodes)
-		d.client.Continue(state.HTTP2)
-		return d
+		cc.register(s, c.grpcGroup.RestoreClient(output{cc}, state.HTTP2))
+		c.AdoptNodes(cc.client, state.Nodes)
+		cc.client.Continue(state.HTTP2)
+		return cc
 	})
 	if err != nil {
 		return nil, err
 	}
-	return d, nil
+	return cc, nil
 }

@@ -29,15 +29,15 @@ type link struct {
 }
 
 // linkTo returns this connection's link to another upstream, given by its Carrier. The first call for that upstream creates the link.
-func (d *clientConn) linkTo(other *Carrier) *link {
-	if l := d.links[other]; l != nil {
+func (cc *clientConn) linkTo(other *Carrier) *link {
+	if l := cc.links[other]; l != nil {
 		return l
 	}
 	l := new(link)
-	near, far := newPipe(d.carrier.loop, other.loop)
-	l.conn = d.carrier.grpcGroup.Provider(near, grpcrelay.ProviderOptions{Changed: func(p *grpcrelay.Provider) {
-		if l.closing = !p.Ready(); l.closing && d.links[other] == l {
-			delete(d.links, other) // The next call gets a new link. This link closes when its open calls have ended.
+	near, far := newPipe(cc.carrier.loop, other.loop)
+	l.conn = cc.carrier.grpcGroup.Provider(near, grpcrelay.ProviderOptions{Changed: func(p *grpcrelay.Provider) {
+		if l.closing = !p.Ready(); l.closing && cc.links[other] == l {
+			delete(cc.links, other) // The next call gets a new link. This link closes when its open calls have ended.
 		}
 		l.sendWaiting()
 	}})
@@ -47,10 +47,10 @@ func (d *clientConn) linkTo(other *Carrier) *link {
 	other.loop.Do(func() {
 		far.handler = (&clientConn{carrier: other, counters: new(relay.Counters), done: func(relay.Result) {}}).begin(far)
 	})
-	if d.links == nil {
-		d.links = make(map[*Carrier]*link)
+	if cc.links == nil {
+		cc.links = make(map[*Carrier]*link)
 	}
-	d.links[other] = l
+	cc.links[other] = l
 	return l
 }
 
@@ -71,11 +71,11 @@ func (l *link) sendWaiting() {
 	}
 }
 
-// dispatcher sends each call that has a [Destination] through its link, and passes all other calls to the upstream's own Handler. That
+// linkDispatcher sends each call that has a [Destination] through its link, and passes all other calls to the upstream's own Handler. That
 // Handler never hears of a linked call: the destination chooses the provider and retries, and package grpcrelay relays the response.
-type dispatcher struct{ grpcrelay.Handler }
+type linkDispatcher struct{ grpcrelay.Handler }
 
-func (d dispatcher) Call(c *grpcrelay.Call) {
+func (d linkDispatcher) Call(c *grpcrelay.Call) {
 	if l, ok := c.Destination().(*link); ok {
 		l.send(c)
 		return
@@ -83,19 +83,19 @@ func (d dispatcher) Call(c *grpcrelay.Call) {
 	d.Handler.Call(c)
 }
 
-func (d dispatcher) Forwarded(c *grpcrelay.Call, o grpcrelay.Outcome) {
+func (d linkDispatcher) Forwarded(c *grpcrelay.Call, o grpcrelay.Outcome) {
 	if c.Destination() == nil {
 		d.Handler.Forwarded(c, o)
 	}
 }
 
-func (d dispatcher) DeadlineExceeded(c *grpcrelay.Call) {
+func (d linkDispatcher) DeadlineExceeded(c *grpcrelay.Call) {
 	if c.Destination() == nil {
 		d.Handler.DeadlineExceeded(c)
 	}
 }
 
-func (d dispatcher) Ended(c *grpcrelay.Call, e grpcrelay.End) {
+func (d linkDispatcher) Ended(c *grpcrelay.Call, e grpcrelay.End) {
 	if l, ok := c.Destination().(*link); ok {
 		l.waiting = slices.DeleteFunc(l.waiting, func(other *grpcrelay.Call) bool { return other == c })
 		return
