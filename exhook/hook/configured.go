@@ -18,18 +18,19 @@ func CheckSpecs(specs []Spec) []Problem {
 	var problems []Problem
 	var seen [hookCount]bool
 	for i, s := range specs {
+		const noTopic = -1
 		add := func(topic int, text string) { problems = append(problems, Problem{i, topic, text}) }
 		h, ok := NamedInAnyVersion(s.Name)
 		if !ok {
-			add(-1, unknownHook(s.Name))
+			add(noTopic, unknownHook(s.Name))
 			continue
 		}
 		if seen[h] {
-			add(-1, fmt.Sprintf("%s is listed twice: put all its topics into one entry", s.Name))
+			add(noTopic, fmt.Sprintf("%s is listed twice: put all its topics into one entry", s.Name))
 		}
 		seen[h] = true
 		if len(s.Topics) > 0 && !h.Topics() {
-			add(-1, fmt.Sprintf("only message hooks take topics: remove the topics of %s", s.Name))
+			add(noTopic, fmt.Sprintf("only message hooks take topics: remove the topics of %s", s.Name))
 			continue
 		}
 		for j, topic := range s.Topics {

@@ -63,7 +63,8 @@ func (f *Filters) match(at int32, rest []byte, system bool) bool {
 
 func (f *Filters) matchChild(at int32, rest []byte, more bool) bool {
 	if more {
-		return f.match(at, rest, false)
+		const notSystem = false
+		return f.match(at, rest, notSystem)
 	}
 	return f.levels[at].end || f.levels[at].hash
 }

@@ -41,7 +41,7 @@ const (
 
 // ParseFallback parses a configured fallback for a hook.
 func ParseFallback(h Hook, word string) (Fallback, error) {
-	words := []string{"error", "ignore", "deny", "allow"}
+	words := []string{"error", "ignore", "deny", "allow"} // Indexed by Fallback.
 	switch {
 	case h.Class() == Loading || h == None || h >= hookCount:
 		return Error, fmt.Errorf("%s has no fallback: remove it", h)
@@ -163,9 +163,10 @@ func CheckReply(m Method, reply []byte) error {
 	return nil
 }
 
-// checkValued checks ValuedResponse{type=1, oneof value{bool_result=3, message=4}}.
+// checkValued checks ValuedResponse{type, oneof value{bool_result, message}}.
 func checkValued(m Method, reply []byte) error {
-	kind, valueField := int32(typeContinue), protowire.Number(0) // If the oneof occurs repeatedly, the last field counts.
+	const noField, typeField, boolField, messageField = 0, 1, 3, 4
+	kind, valueField := int32(typeContinue), protowire.Number(noField) // If the oneof occurs repeatedly, the last field counts.
 	for len(reply) > 0 {
 		f, rest, ok := nextField(reply)
 		if !ok {
@@ -173,20 +174,20 @@ func checkValued(m Method, reply []byte) error {
 		}
 		reply = rest
 		switch {
-		case f.num == 1 && f.typ == protowire.VarintType:
+		case f.num == typeField && f.typ == protowire.VarintType:
 			kind = int32(f.varint())
-		case f.num == 3 && f.typ == protowire.VarintType:
+		case f.num == boolField && f.typ == protowire.VarintType:
 			valueField = f.num
-		case f.num == 4 && f.typ == protowire.BytesType:
+		case f.num == messageField && f.typ == protowire.BytesType:
 			valueField = f.num
 			if !wellFormed(f.value) {
 				return ErrMalformed
 			}
 		}
 	}
-	wantField := protowire.Number(3)
+	wantField := protowire.Number(boolField)
 	if m.Hook == MessagePublish {
-		wantField = 4
+		wantField = messageField
 	}
 	switch {
 	case kind < typeContinue || kind > typeStopAndReturn:
@@ -195,7 +196,7 @@ func checkValued(m Method, reply []byte) error {
 		return nil
 	case m.Hook == MessageIngress: // EMQX acts on any value: unless it is a message, the publish is rejected.
 		return nil
-	case kind == typeContinue && valueField == 0 && m.Version == V1:
+	case kind == typeContinue && valueField == noField && m.Version == V1:
 		return nil
 	}
 	return ErrNoValue

@@ -99,7 +99,7 @@ func (s *sender) readMessage(b []byte) bool {
 			s.id = f.value
 		case messageTopic:
 			s.topic = f.value
-		case messageHeaders:
+		case messageHeaders: // Only validated.
 			ok = wellFormed(f.value)
 		}
 		if !ok {
@@ -119,6 +119,7 @@ type field struct {
 // nextField splits the first field off a message.
 func nextField(b []byte) (f field, rest []byte, ok bool) {
 	// Fast path for a length-delimited field whose tag and length have one byte each, as nearly all fields do. It halves the time.
+	// A tag up to 7 has the invalid field number 0.
 	if len(b) > 1 && b[0] > 7 && b[0] < 0x80 && b[0]&7 == byte(protowire.BytesType) && b[1] < 0x80 && int(b[1]) <= len(b)-2 {
 		end := 2 + int(b[1])
 		return field{protowire.Number(b[0] >> 3), protowire.BytesType, b[2:end], b[:end]}, b[end:], true

@@ -58,10 +58,10 @@ type stateFile struct {
 	Unloaded []stateNode `json:"unloaded,omitempty"`
 }
 
-// stateNode is a [Loaded] in the file. Node is only for people who read the file; ParseState takes the name from Request.
+// stateNode is an EMQX node in the file. [Loaded] describes the fields.
 type stateNode struct {
 	Version string     `json:"version"`
-	Node    string     `json:"node"`
+	Node    string     `json:"node"` // For human readers. ParseState takes the name from Request.
 	Request []byte     `json:"request"`
 	Problem string     `json:"problem,omitempty"`
 	Since   time.Time  `json:"since,omitzero"`

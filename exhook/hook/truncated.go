@@ -29,9 +29,9 @@ func RepairTruncated(truncated []byte) []byte {
 func completeFields(b []byte) []byte {
 	rest, ok := b, true
 	for ok && len(rest) > 0 {
-		b := rest
-		if _, rest, ok = nextField(b); !ok {
-			rest = b
+		fieldStart := rest
+		if _, rest, ok = nextField(fieldStart); !ok {
+			rest = fieldStart
 		}
 	}
 	return b[:len(b)-len(rest)]
