@@ -14,8 +14,8 @@ type Listener struct {
 	IP            netip.Addr // the zero value stands for all addresses
 	Bind          string     // the address as it is written
 	From          string     // the variable that sets the address; "" if the listener has its default address
-	Off           bool
-	ProxyProtocol string // "on", "off", or "" if no variable sets it
+	Off           bool       // the listener is disabled
+	ProxyProtocol string     // "on", "off", or "" if no variable sets it
 }
 
 // These patterns find a setting in a variable whose value is a whole HOCON object, such as {bind = "0.0.0.0:1883", enable = false}.
