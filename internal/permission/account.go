@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	imageUser = 65532 // USER in the Dockerfile
+	containerImageUID = 65532 // USER in the Dockerfile
 
 	// The ids that systemd allocates for DynamicUser=. They can change at every start, so no file should belong to them.
 	minDynamicUser, maxDynamicUser = 61184, 65519

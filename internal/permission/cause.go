@@ -12,7 +12,7 @@ import (
 	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
-// Cause shortens the error of reading a file, as [fileerror.Cause] does. If a permission is missing, it adds the remedy.
+// Cause strips the operation and the path from the error of reading a file. If a permission is missing, it adds the remedy.
 func Cause(name string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		if path, info := findObstacle(name); info != nil {
