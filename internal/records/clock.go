@@ -6,8 +6,8 @@ const (
 	// maxClockSkew is how far ahead the clock of another writer may be.
 	maxClockSkew = 24 * time.Hour
 
-	// endsSoon is the remaining lifetime below which [clock.adjustExpiry] moves a record's end to the local clock.
-	endsSoon = 5 * time.Minute
+	// shortLifetime is the remaining lifetime below which [clock.adjustExpiry] recomputes a record's expiry.
+	shortLifetime = 5 * time.Minute
 )
 
 // clock is a hybrid logical clock. It makes the stamps that order the versions of a record. A stamp is Unix milliseconds << 16 | a counter.
@@ -20,9 +20,9 @@ type clock struct {
 	highestRestored uint64 // The highest stamp that was restored.
 }
 
-// next returns the stamp for a new write. It is higher than after.
-func (c *clock) next(after uint64, now time.Time) uint64 {
-	return max(after+1, c.highest+1, stampAt(now))
+// next returns the stamp for a new write. It is higher than the stamp of its predecessor.
+func (c *clock) next(predecessor uint64, now time.Time) uint64 {
+	return max(predecessor+1, c.highest+1, stampAt(now))
 }
 
 // observe advances the clock to a stamp that was written, received or restored, unless that stamp is too far ahead.
@@ -59,9 +59,10 @@ func (c *clock) adjustExpiry(r Record, now time.Time) Record {
 	}
 	shifted := func(end time.Time) time.Time {
 		remaining := end.Sub(timeOf(c.highestRestored)) // The highest stamp is the last known time before the restart.
-		// A record that was written after the jump can inherit a high stamp (see next). An end before that stamp needs no shift.
+		// A write after the jump can inherit a high stamp from the version that it replaces. Its ends lie before that stamp, because
+		// they already follow the local clock.
 		endSetBeforeJump := end.After(timeOf(r.Stamp))
-		if endSetBeforeJump && remaining < endsSoon {
+		if endSetBeforeJump && remaining < shortLifetime {
 			return now.Add(remaining)
 		}
 		return end

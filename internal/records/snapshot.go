@@ -26,7 +26,7 @@ type savedRecord struct {
 	Owner      string    `json:"member"`
 	Stamp      uint64    `json:"stamp"`
 	Until      time.Time `json:"until,omitzero"`
-	Remembered time.Time `json:"remembered"` // When the store forgets the record.
+	Remembered time.Time `json:"remembered"` // The record applies until Until, and is kept until Remembered.
 	Deleted    bool      `json:"deleted,omitempty"`
 	Secret     bool      `json:"secret,omitempty"`
 }
@@ -53,8 +53,8 @@ func encodable(t, now time.Time) time.Time {
 	if t = t.Add(ClockStep(t, now)).UTC(); t.Year() > maxYear {
 		return time.Date(maxYear, time.December, 31, 0, 0, 0, 0, time.UTC)
 	}
-	var year1 time.Time
-	return later(t, year1)
+	var minTime time.Time // The year 1.
+	return later(t, minTime)
 }
 
 // Restore decodes a snapshot, and passes its records to [Store.Keep]. If the snapshot cannot be decoded, nothing changes.
@@ -132,6 +132,7 @@ func (s *Store) AwaitsClock(r Record, now time.Time) bool {
 	}
 	isRestored := s.table(r.Local).kinds[r.Kind][r.Key].revision <= s.restoredRevision
 	lastTimeBeforeRestart := timeOf(s.clock.highestRestored)
+	// The local clock is far behind, so such a late stamp or end is taken to come from a correct clock.
 	savedWithCorrectTime := isTooFarAhead(r.Stamp, now) || r.Until.After(lastTimeBeforeRestart)
 	return isRestored && savedWithCorrectTime
 }
