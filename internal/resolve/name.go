@@ -13,8 +13,8 @@ import (
 const (
 	// familyWait is how long a lookup waits for the second address family (IPv4 or IPv6) once the query for the first has ended.
 	familyWait = 100 * time.Millisecond
-	// lateWait is how long [Name.AwaitLate] may wait for the slower family, counted from the lookup that found the first addresses.
-	lateWait = 2 * time.Second
+	// slowFamilyWait is how long [Name.AwaitLate] may wait for the slower family.
+	slowFamilyWait = 2 * time.Second
 	// queryTimeout limits one query. It is long enough for the resolver to fall back to the third name server of resolv.conf.
 	queryTimeout = 15 * time.Second
 )
@@ -42,11 +42,11 @@ type Name struct {
 	running sync.WaitGroup
 
 	mu             sync.Mutex
-	answer         answer
+	state          hostState
 	pending        map[question]*query // A pending question is not sent again, which bounds sockets and goroutines.
 	progress       chan struct{}       // It is closed and replaced whenever a query ends.
 	lastCandidates []candidate         // From the previous lookup, for late results; nil during a lookup.
-	lateUntil      time.Time           // The deadline of AwaitLate.
+	awaitDeadline  time.Time           // For AwaitLate.
 }
 
 // New returns a name that has to be closed. The host may also be an IP address.
@@ -55,7 +55,7 @@ func New(host string, o Options) *Name {
 		o.Query = net.DefaultResolver.LookupNetIP
 	}
 	n := &Name{
-		o: o, search: searchSystem, answer: answer{host: host, addrs: unmapped(o.Known)},
+		o: o, search: searchSystem, state: hostState{host: host, addrs: unmapped(o.Known)},
 		pending: make(map[question]*query), progress: make(chan struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -73,53 +73,53 @@ func (n *Name) Close() {
 func (n *Name) Current() ([]netip.Addr, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.answer.addrs, n.answer.err
+	return n.state.addrs, n.state.err
 }
 
 // Lookup queries both families and returns the same as [Name.Current]. When one family has addresses, it waits only briefly for the other.
 // Pending queries continue after it has returned, and update the addresses when they end.
 func (n *Name) Lookup(ctx context.Context) ([]netip.Addr, error) {
-	host := n.answer.host
+	host := n.state.host
 	static, names := n.search(host)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.lastCandidates = nil
 	if len(static) > 0 {
-		n.answer.addrs, n.answer.err = static, nil
+		n.state.addrs, n.state.err = static, nil
 		return static, nil
 	}
-	hadNoAddresses := len(n.answer.addrs) == 0
+	hadNoAddresses := len(n.state.addrs) == 0
 	tried := n.tryCandidates(ctx, names)
-	tryUpdate := func() (updated bool) { return n.answer.update(tried) } // It fails while it needs a pending query.
+	tryUpdate := func() (updated bool) { return n.state.update(tried) } // False until enough queries have ended.
 	if !n.await(ctx, tryUpdate) {
-		n.answer.err = &net.DNSError{Name: host, Err: ctx.Err().Error(), UnwrapErr: ctx.Err(), IsTimeout: true}
+		n.state.err = &net.DNSError{Name: host, Err: ctx.Err().Error(), UnwrapErr: ctx.Err(), IsTimeout: true}
 	}
 	n.lastCandidates = tried
 	if hadNoAddresses {
-		n.lateUntil = time.Now().Add(lateWait)
+		n.awaitDeadline = time.Now().Add(slowFamilyWait)
 	}
-	return n.answer.addrs, n.answer.err
+	return n.state.addrs, n.state.err
 }
 
 // AwaitLate waits for the queries that were still pending when Lookup returned, and returns all addresses. A resolver may never answer for
-// one family. To avoid waiting again and again, AwaitLate waits only until lateWait after the lookup that found the first addresses.
+// one family. To avoid waiting again and again, the deadline is slowFamilyWait after the last lookup that began without addresses.
 func (n *Name) AwaitLate(ctx context.Context) []netip.Addr {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	ctx, cancel := context.WithDeadline(ctx, n.lateUntil)
+	ctx, cancel := context.WithDeadline(ctx, n.awaitDeadline)
 	defer cancel()
 	pending := slices.Collect(maps.Values(n.pending))
 	for _, q := range pending {
 		n.await(ctx, func() bool { return q.ended })
 	}
-	return n.answer.addrs
+	return n.state.addrs
 }
 
 // ExpectsLate reports whether [Name.AwaitLate] would wait.
 func (n *Name) ExpectsLate() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return len(n.pending) > 0 && time.Now().Before(n.lateUntil)
+	return len(n.pending) > 0 && time.Now().Before(n.awaitDeadline)
 }
 
 // tryCandidates queries the names in order, until the host is found. n.mu is held.
@@ -138,9 +138,9 @@ func (n *Name) tryCandidates(ctx context.Context, names []string) (tried []candi
 			break
 		}
 		n.awaitSecondFamily(ctx, c)
-		// If the known addresses belong to c, find out whether c still exists.
-		n.await(ctx, func() bool { return !n.answer.awaitsConfirmation(c) })
-		if slices.ContainsFunc(tried, n.answer.endsSearch) {
+		// If the known addresses belong to c, wait to learn whether c still exists. The next candidate may be a different host.
+		n.await(ctx, func() bool { return !n.state.awaitsConfirmation(c) })
+		if slices.ContainsFunc(tried, n.state.endsSearch) {
 			break
 		}
 	}
@@ -192,7 +192,7 @@ func (n *Name) startQuery(key question) *query {
 	return q
 }
 
-// finishQuery stores the result of a query. If no lookup is running, it also updates n.answer, and reports whether it has done so.
+// finishQuery stores the result of a query. If no lookup is running, it also updates n.state, and reports whether it has done so.
 func (n *Name) finishQuery(key question, addrs []netip.Addr, err error) (late bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -203,5 +203,5 @@ func (n *Name) finishQuery(key question, addrs []netip.Addr, err error) (late bo
 	if n.lastCandidates == nil || n.ctx.Err() != nil {
 		return false
 	}
-	return n.answer.update(n.lastCandidates)
+	return n.state.update(n.lastCandidates)
 }

@@ -130,7 +130,7 @@ func TestAnIgnoredQueryIsNotRepeatedAndDelaysOnlyOnce(t *testing.T) {
 			n.AwaitLate(t.Context())
 		}
 		synctest.Wait()
-		if took := time.Since(began); s.queries["ip4"] != 100 || s.queries["ip6"] != 1 || took != familyWait+lateWait {
+		if took := time.Since(began); s.queries["ip4"] != 100 || s.queries["ip6"] != 1 || took != familyWait+slowFamilyWait {
 			t.Errorf("%v queries in %v", s.queries, took)
 		}
 	})

@@ -25,8 +25,8 @@ func Refresh(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr
 	if addrs, err := resolver.Lookup(ctx); len(addrs) == 0 {
 		return nil, err
 	}
-	// Always wait for the slower address family, even if addresses were known, because Close would discard a later response.
-	resolver.lateUntil = time.Now().Add(lateWait)
+	// Lookup sets no deadline if addresses were known. Wait for the slower family anyway, because Close would discard its response.
+	resolver.awaitDeadline = time.Now().Add(slowFamilyWait)
 	return resolver.AwaitLate(ctx), nil
 }
 
@@ -44,7 +44,7 @@ func (d Dialer) DialContext(ctx context.Context, network, address string) (net.C
 		defer cancel()
 	}
 	host, port, _ := net.SplitHostPort(address) // Package net reports an invalid address.
-	if hasHost := host != "" && (network == "tcp" || network == "udp"); !hasHost {
+	if resolvesItself := host != "" && (network == "tcp" || network == "udp"); !resolvesItself {
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}
 	resolver := New(host, Options{Query: d.Query})
