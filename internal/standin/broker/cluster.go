@@ -14,7 +14,7 @@ type Cluster struct {
 	EditPayloads func([]byte) []byte
 
 	mu             sync.Mutex
-	faultChanged   sync.Cond
+	faultChanged   sync.Cond                  // Wakes nodes that simulate a hang.
 	sessions       map[string][]*session      // By client id. An id can have several, because an isolated node ([Alone]) keeps its own.
 	retained       map[string]retainedMessage // By topic.
 	sharedCounters map[string]int             // The round-robin counter of each shared subscription. A SUBSCRIBE resets it.
@@ -143,7 +143,7 @@ func (c *Cluster) endSession(s *session) {
 		c.sessions[s.id] = others
 	}
 	c.publishWill(s)
-	c.redispatch(s)
+	c.redispatchShared(s)
 }
 
 func (c *Cluster) publishWill(s *session) {

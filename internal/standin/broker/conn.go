@@ -91,7 +91,7 @@ func (c *conn) resolveAlias(publish packets.Packet) string {
 func (c *conn) writeLoop(stream io.WriteCloser) {
 	defer stream.Close()
 	for pk := c.awaitUnsent(); pk != nil; pk = c.awaitUnsent() {
-		c.node.awaitRunning()
+		c.node.waitWhileHung()
 		if codec.Write(stream, c.client.ProtocolVersion, *pk) != nil {
 			return
 		}
@@ -129,7 +129,8 @@ func (c *conn) send(pk packets.Packet) {
 // acknowledgeConnect sends the CONNACK that accepts the client.
 func (c *conn) acknowledgeConnect(connect packets.Packet, sessionPresent bool) {
 	opts := &c.node.opts
-	ack := codec.New(packets.Connack, 0)
+	const noPacketID = 0
+	ack := codec.New(packets.Connack, noPacketID)
 	ack.SessionPresent = sessionPresent
 	ack.Properties = packets.Properties{
 		MaximumPacketSize:    opts.MaxPacketSize,

@@ -34,8 +34,8 @@ func (n *Node) SetFault(f Fault) {
 // SetLoginDelay makes each login take this long. As in EMQX, a login is completed even if its connection has been closed meanwhile.
 func (n *Node) SetLoginDelay(d time.Duration) { n.loginDelay.Store(int64(d)) }
 
-// awaitRunning waits while the node hangs, and returns its fault.
-func (n *Node) awaitRunning() Fault {
+// waitWhileHung returns the node's fault once it no longer hangs, or has been killed.
+func (n *Node) waitWhileHung() Fault {
 	c := n.cluster
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,11 +20,11 @@ const (
 )
 
 var (
-	errNoHeader    = errors.New("no PROXY header; does the edge have send_proxy on for this endpoint?")
-	errEmptyLocal  = errors.New("PROXY v2 LOCAL without an address block: EMQX would discard the bytes that follow; send a block of 12 zero bytes")
-	errLocal       = errors.New("PROXY v2 header with the command LOCAL: EMQX 6.3.0 closes the connection")
-	errNotTCP      = errors.New("PROXY v2 header for something other than TCP over IPv4 or IPv6")
-	errControlChar = errors.New("control character in a name of the PROXY header: EMQX 6.2 closes the connection")
+	errNoHeader     = errors.New("no PROXY header; does the edge have send_proxy on for this endpoint?")
+	errEmptyLocal   = errors.New("PROXY v2 LOCAL without an address block: EMQX would discard the bytes that follow; send a block of 12 zero bytes")
+	errLocalCommand = errors.New("PROXY v2 header with the command LOCAL: EMQX 6.3.0 closes the connection")
+	errNotTCP       = errors.New("PROXY v2 header for something other than TCP over IPv4 or IPv6")
+	errControlChar  = errors.New("control character in a name of the PROXY header: EMQX 6.2 closes the connection")
 )
 
 // header has the fields of a PROXY header that a node reports in [Client].

@@ -26,7 +26,6 @@ var (
 	errKilled = errors.New("the node was killed")
 )
 
-// serve serves a connection, and reports its end.
 func (n *Node) serve(s *socket) {
 	stop := context.AfterFunc(n.ctx, func() { _ = s.Close() })
 	endEvent := n.runConnection(s)
@@ -39,7 +38,7 @@ func (n *Node) serve(s *socket) {
 // runConnection handles a connection from its PROXY header to its last packet. It returns the Refused or Disconnected event.
 func (n *Node) runConnection(s *socket) Event {
 	refused := func(err error) Event { return Event{Kind: Refused, Client: s.identity(), Err: err} }
-	if n.awaitRunning() == Full {
+	if n.waitWhileHung() == Full {
 		return refused(errFull)
 	}
 	stream, err := s.open()
@@ -101,7 +100,7 @@ func (n *Node) readPackets(c *conn, r *bufio.Reader) error {
 	for {
 		_ = c.socket.SetReadDeadline(c.keepAliveDeadline(time.Now())) // If the socket is closed, the read fails too.
 		pk, err := codec.Read(r, c.client.ProtocolVersion)
-		n.awaitRunning()
+		n.waitWhileHung()
 		if err != nil {
 			return err
 		}

@@ -54,9 +54,9 @@ func (c *Cluster) deliverToMember(from *Node, m message) bool {
 	return true
 }
 
-// redispatch passes an ended session's unfinished messages from shared subscriptions to the other members: the in-flight messages with
-// QoS 1, and the queued messages with QoS 1 or 2.
-func (c *Cluster) redispatch(ended *session) {
+// redispatchShared passes an ended session's unfinished messages from shared subscriptions to the other members: the in-flight messages
+// with QoS 1, and the queued messages with QoS 1 or 2.
+func (c *Cluster) redispatchShared(ended *session) {
 	if ended.node.killed() {
 		return
 	}

@@ -65,16 +65,16 @@ func (s *socket) open() (io.ReadWriteCloser, error) {
 }
 
 // readProxyHeader reads the PROXY header. If it is missing, the error comes only at the timeout or after a line feed, as with most of
-// EMQX's listeners. [Options.SocketBackend] imitates a listener that closes at once.
+// EMQX's listeners. [Options.SocketBackend] imitates EMQX 6.3.0's default listener, which closes at once, and also refuses LOCAL.
 func (s *socket) readProxyHeader(o *Options) error {
 	if err := s.SetReadDeadline(time.Now().Add(o.ProxyTimeout)); err != nil {
 		return err
 	}
 	h, err := readHeader(s.r)
-	isLocal := h.version == 2 && !h.source.IsValid()
+	hasLocalCommand := h.version == 2 && !h.source.IsValid()
 	switch {
-	case o.SocketBackend && isLocal:
-		return errLocal
+	case o.SocketBackend && hasLocalCommand:
+		return errLocalCommand
 	case !o.SocketBackend && errors.Is(err, errNoHeader):
 		s.skipLine()
 	case errors.Is(err, os.ErrDeadlineExceeded):
