@@ -19,7 +19,7 @@ const (
 	onMessagePublish     = "OnMessagePublish"
 )
 
-// registered are the names of the hooks that a provider registers.
+// registered are the sorted names of the hooks that a provider registers.
 var registered = [...]string{"client.authenticate", "client.connected", "message.publish"}
 
 // A ValuedResponse is the response to a hook that decides something. These are the values of its type field, and its field numbers.
@@ -104,7 +104,8 @@ func fields(message []byte) func(yield func(field) bool) {
 func loadedResponse() []byte {
 	var b []byte
 	for _, name := range registered {
-		b = appendBytes(b, 1, appendBytes(nil, 1, name))
+		const hooksField, nameField = 1, 1
+		b = appendBytes(b, hooksField, appendBytes(nil, nameField, name))
 	}
 	return b
 }
