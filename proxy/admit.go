@@ -8,9 +8,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// Admission decides whether a new connection may proceed, before it costs a TLS handshake. The client must pass allow and deny, acquire a
-// slot in each limit on concurrent connections (limiter.go), and wait for ConnectRate (pace.go). A limit of n connections has n slots. If
-// all are taken, a client that is too slow with its handshake or login (slow.go) is closed to reclaim its slot (reclaim.go).
+// Admission decides whether a new connection may proceed, before it costs a TLS handshake. The client must pass the allow and deny lists,
+// acquire a slot in each limit on concurrent connections (limiter.go), and wait for ConnectRate (pace.go). If all slots of a limit are
+// taken, a client that is too slow with its handshake or login (slow.go) is closed to reclaim its slot (reclaim.go).
 
 // admit runs the steps of admission. A forwarder is a trusted load balancer that sends the client's address in a header such as
 // X-Forwarded-For. For such a peer, admit leaves the steps that need that address to [setup.admitForwarded].
@@ -61,7 +61,7 @@ func (s *setup) admitToListener() error {
 	if s.acquireSlot(listenerLimit) {
 		return nil
 	}
-	// A client that will be denied must not fill the queue, so allow and deny apply early if its address is already known.
+	// A client that will be denied must not fill the queue, so the address lists apply early if its address is already known.
 	if s.settings.MaxWaiting > 0 && s.peerIsClient() {
 		if err := s.checkClientAddress(noForwardedFields); err != nil {
 			return err
@@ -72,7 +72,7 @@ func (s *setup) admitToListener() error {
 
 func (s *setup) peerIsClient() bool { return !s.expectsProxyHeader() && !s.peerIsForwarder() }
 
-// admitClient applies the rules for the client's address: allow, deny and MaxConnectionsPerIP.
+// admitClient applies the rules for the client's address: the allow and deny lists, and MaxConnectionsPerIP.
 func (s *setup) admitClient(fields *forwarded.Fields) error {
 	if err := s.checkClientAddress(fields); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (s *setup) admitClient(fields *forwarded.Fields) error {
 	return nil
 }
 
-// isExemptFromLimits covers only MaxConnectionsPerIP and ConnectRate.
+// isExemptFromLimits reports whether the address list Unlimited exempts the client from MaxConnectionsPerIP and ConnectRate.
 func (s *setup) isExemptFromLimits() bool { return !s.settings.Limits(s.client.realAddr().Addr()) }
 
 // admitHalfOpen applies MaxHalfOpen, which limits the connections that are still in their handshake or login.
@@ -99,7 +99,7 @@ func (s *setup) admitHalfOpen() error {
 
 // acquireSlot acquires a free slot in one limit, or else the slot of a slow client. It returns false if there is neither.
 func (s *setup) acquireSlot(limit limitSet) bool {
-	needed := slotsOf(&s.client, limit)
+	needed := slotsOf(&s.client, limit) // The limit, plus the address for perIPLimit.
 	if !s.listener.limiter.tryAcquire(needed, s.settings) {
 		if !s.reclaimSlot(needed) {
 			return false
@@ -117,10 +117,10 @@ func (s *setup) reclaimSlot(needed slotSet) (ok bool) {
 	if needed.limits == listenerLimit && s.listener.limiter.total.queueLength() > 0 {
 		return false // A new connection must not overtake the queue, for which [reclaimer.sweep] reclaims slots.
 	}
-	if s.reclaimed.contains(needed) {
+	if s.reclaimedSlots.contains(needed) {
 		return true // The client that was closed at an earlier limit frees this slot too, so no second one has to be closed.
 	}
-	s.reclaimed, ok = s.listener.reclaimer.reclaim(needed, time.Now())
+	s.reclaimedSlots, ok = s.listener.reclaimer.reclaim(needed, time.Now())
 	return ok
 }
 
@@ -132,11 +132,11 @@ func (s *setup) releaseSlots(limits limitSet) {
 func (s *setup) waitForSlot() error {
 	if err := s.listener.limiter.total.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
 		r := queueRefusal(err, reason.MaxConnections)
-		r.tellClient = err == errTooMany
+		r.tellClient = err == errRefusedByQueue // Otherwise the client has left or was closed.
 		return r
 	}
 	s.slotsHeld |= listenerLimit
-	s.renewSettings()
+	s.pickUpReload()
 	return nil
 }
 
@@ -147,10 +147,10 @@ func (s *setup) waitForConnectRate() error {
 	if err := s.listener.connectPacer.wait(s.stream.tcp, s.client.realAddr().Addr(), s.mayHalfClose()); err != nil {
 		r := queueRefusal(err, reason.ConnectRate)
 		// A TLS client is not told why it is refused, because that would cost the handshake that the rate limit is meant to prevent.
-		r.tellClient = err == errTooMany && s.settings.TLS == nil
+		r.tellClient = err == errRefusedByQueue && s.settings.TLS == nil
 		return r
 	}
-	s.renewSettings()
+	s.pickUpReload()
 	return nil
 }
 

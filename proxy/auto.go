@@ -20,7 +20,7 @@ const firstRequestWait = 2 * time.Second
 
 // autoHandler is the [handler] of listeners with protocol auto. It detects the client's protocol, and then switches to that protocol's
 // handler.
-type autoHandler struct{ refusesSilently }
+type autoHandler struct{ noRefusalResponse }
 
 func (h autoHandler) read(s *setup) error {
 	p, err := h.detect(s)
@@ -74,7 +74,7 @@ func (autoHandler) detectHTTP1(s *setup) (Protocol, error) {
 		s.setProtocol(HTTP) // so that the refusal is sent as an HTTP response
 		return "", err
 	}
-	s.renewSettings()
+	s.pickUpReload()
 	r, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(head)))
 	if err == nil && !s.http.redirect && s.settings.asksForMQTT(&s.peer, r) {
 		return MQTTOverWebSocket, nil
@@ -83,10 +83,10 @@ func (autoHandler) detectHTTP1(s *setup) (Protocol, error) {
 }
 
 // detectHTTP2 returns GRPC if the client's route leads to a gRPC upstream, and otherwise HTTP. If the route depends on the request, the
-// content type of the first request decides. If no request comes in time, it returns GRPC if a route can lead the peer itself to a
-// gRPC upstream, even if the peer is a load balancer for other clients.
+// content type of the first request decides. If no request comes in time, it returns GRPC if the peer's own address can be routed
+// to a gRPC upstream.
 func (h autoHandler) detectHTTP2(s *setup) (Protocol, error) {
-	s.renewSettings()
+	s.pickUpReload()
 	s.http.http2 = true
 	switch upstream, perCall := s.settings.grpcUpstreamFor(&s.peer, s.peerIsForwarder()); {
 	case upstream == nil:
@@ -99,7 +99,7 @@ func (h autoHandler) detectHTTP2(s *setup) (Protocol, error) {
 		return "", err
 	}
 	start := sniff.StartOf(first)
-	// Known means that the first request's headers are complete. HAProxy and most gRPC libraries first wait for the server's SETTINGS frame.
+	// If the first request's headers are not Known yet, send SETTINGS. HAProxy and most gRPC libraries wait for that frame.
 	mustSendSettings := !start.Known && !start.Invalid
 	if mustSendSettings {
 		s.stream.write([]byte(sniff.EmptySettings)) // After an error, the next read fails too.

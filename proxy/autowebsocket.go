@@ -17,13 +17,13 @@ import (
 // The result only selects the handler. That handler checks the client's access again.
 func (s *Settings) asksForMQTT(peer *access.Peer, r *http.Request) bool {
 	offer := s.offerOf(r)
-	if offer == ws.NoMQTT { // That leaves OffersMQTT and OffersNothing (no subprotocol).
+	if offer == ws.NoMQTT {
 		return false
 	}
 	asHTTP, _ := s.Decide(peer, requestOf(s.protocolOf(r), r))
 	httpRouteApplies := asHTTP.Redirected() || asHTTP.Upstream().servesHTTP()
 	if httpRouteApplies && offer == ws.OffersMQTT && asHTTP.Choice.OnlyHTTP {
-		httpRouteApplies = false // A route with protocol http leaves MQTT over WebSocket to later routes.
+		httpRouteApplies = false // A route with an explicit "protocol: http" matches too, but leaves MQTT to later routes.
 	}
 	request := requestOf(MQTTOverWebSocket, r)
 	request.BeforeConnect = true
@@ -35,7 +35,8 @@ func (s *Settings) asksForMQTT(peer *access.Peer, r *http.Request) bool {
 	return leadsToBroker && (!httpRouteApplies || asMQTT.Precedes(&asHTTP))
 }
 
-// offerOf returns what a request's WebSocket subprotocols say about MQTT. Only listeners with [Auto] look at them.
+// offerOf returns what a request's WebSocket subprotocols say about MQTT: OffersMQTT, OffersNothing (no subprotocol) or NoMQTT. Without
+// [Auto], it returns NoMQTT for any request.
 func (s *Settings) offerOf(r *http.Request) ws.Offer {
 	if s.Protocol != Auto {
 		return ws.NoMQTT
@@ -43,8 +44,8 @@ func (s *Settings) offerOf(r *http.Request) ws.Offer {
 	return ws.OfferOf(r)
 }
 
-// protocolOf returns the protocol that routes match on for a request that is served as HTTP. With [WebSocket], routes that refuse MQTT
-// over WebSocket apply too.
+// protocolOf returns the protocol that routes match on for a request that is served as HTTP. The pseudo-protocol [WebSocket] matches
+// the HTTP routes, and also the routes that refuse [MQTTOverWebSocket].
 func (s *Settings) protocolOf(r *http.Request) Protocol {
 	if s.offerOf(r) == ws.OffersMQTT {
 		return WebSocket

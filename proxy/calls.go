@@ -17,7 +17,7 @@ import (
 type callGate struct {
 	peerInfo
 	conn          *conn
-	upstream      Calls // The gRPC upstream that reads the connection. It passes on the calls that are routed to other upstreams.
+	upstream      Calls // mqedge's gRPC handler for one upstream. It reads the connection, and passes on calls for other upstreams.
 	routedPerCall bool  // The route statistics count each call, instead of the connection.
 
 	cache callCache
@@ -44,8 +44,8 @@ func (g *callGate) addConn(add func(done func(relay.Result)) (relay.Pair, error)
 	return &grpcPair{pair, g}, nil
 }
 
-// Admit applies the listener's current access rules and routes to a call. A reload, a changed address list or a block can change the
-// result while the connection is open.
+// Admit applies the listener's current access rules and routes to a call. A reload, a changed address list or blocking the client can
+// change the result while the connection is open.
 func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	s := g.conn.listener.settings.Load()
 	if a, found := g.cache.find(s, &g.peerInfo, h); found {
@@ -67,23 +67,23 @@ func (g *callGate) HeaderTooLarge(authority, path string) {
 	g.conn.logRequest(r, nil)
 }
 
-// decide may also close the connection if the current settings need a new TLS handshake.
+// decide admits or refuses a call. It may also close the connection if the current settings need a new TLS handshake.
 func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission {
 	fields := h.Forwarded()
 	request := &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()}
-	d, release, refused := g.conn.listener.decideRequest(s, &g.peerInfo, request)
+	d, releaseIPSlot, refused := g.conn.listener.decideRequest(s, &g.peerInfo, request)
 	closeReason := g.reasonForNewHandshake(s, &d.Client, refused)
 	forcesReconnect := closeReason != "" && g.mayForceReconnect(h.Path(), refused)
 	if forcesReconnect && !g.conn.closing.Swap(true) {
 		go g.conn.closeGracefully(closeReason, noExtraWait) // Closing calls back into the upstream, which Admit must not do synchronously.
 	}
 	if g.routedPerCall {
-		g.conn.listener.routed.add(d.Choice)
+		g.conn.listener.clientsByRoute.add(d.Choice)
 	}
 	if refused == nil && (d.Upstream() == nil || d.Upstream().Calls == nil) {
 		refused = accessRefusal(access.ErrNoRoute)
 	}
-	a := grpcrelay.Admission{Source: g.peer.Addr().Addr(), Release: release}
+	a := grpcrelay.Admission{Source: g.peer.Addr().Addr(), Release: releaseIPSlot}
 	if refused != nil {
 		a.Code, a.Text = grpcStatusOf(refused.reason), "mqedge: "+refused.text()
 		if refused.reason == reason.NoRoute { // Add this detail only after a.Text is set. The client must not learn about the routes.

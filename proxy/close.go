@@ -69,11 +69,11 @@ func (c *conn) closeKicked(maxWait time.Duration) {
 		c.closeNow(reason.Kicked)
 		return
 	}
-	c.closeOrAbortSetup(reason.Kicked, maxWait)
+	c.closeGracefullyOrAbortSetup(reason.Kicked, maxWait)
 }
 
-// closeOrAbortSetup closes gracefully, or at once if the connection is still being set up and no CONNACK was sent.
-func (c *conn) closeOrAbortSetup(why string, maxWait time.Duration) {
+// closeGracefullyOrAbortSetup closes gracefully, or at once if the connection is still being set up and no CONNACK was sent.
+func (c *conn) closeGracefullyOrAbortSetup(why string, maxWait time.Duration) {
 	if !c.closeNowUnlessReached(phaseConnackSent, why) {
 		c.closeGracefully(why, maxWait)
 	}

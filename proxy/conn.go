@@ -28,16 +28,16 @@ type conn struct {
 	// mu guards the remaining fields, with these exceptions once the connection is served:
 	//   - client and the byte counts no longer change, and may be read without mu.
 	//   - The code that ends the connection uses slotsHeld and endpoint without mu. By then no live move can change endpoint.
-	mu              sync.Mutex
-	phase           phase
-	slotsHeld       limitSet        // the limits in which the connection holds a slot
-	moveObstacle    takeover.Reason // what in CONNECT or CONNACK rules out a live move (a change of endpoint without a reconnect)
-	routedByShare   bool            // the client meets the conditions of a route for a percentage of clients, or once did
-	setupFromClient uint32          // bytes
-	setupToClient   uint32          // bytes
-	pair            relay.Pair      // The relayed sockets; never nil. A [pendingPair] or a running live move may stand in for them.
-	client          client
-	endpoint        endpointLink
+	mu                  sync.Mutex
+	phase               phase
+	slotsHeld           limitSet        // the limits in which the connection holds a slot
+	moveObstacle        takeover.Reason // what in CONNECT or CONNACK rules out a live move (a change of endpoint without a reconnect)
+	matchedPercentRoute bool            // it has ever matched a route that takes only N % of its matches
+	setupBytesIn        uint32
+	setupBytesOut       uint32
+	pair                relay.Pair // The relayed sockets; never nil. A [pendingPair] or a running live move may stand in for them.
+	client              client
+	endpoint            endpointLink
 }
 
 // phase is how far a connection has come.
@@ -65,8 +65,8 @@ func (c *conn) setPhase(p phase) {
 	c.phase = p
 }
 
-// serve calls add, which takes ownership of the sockets. Its result replaces pending, the placeholder that has recorded any close that was
-// requested during the setup.
+// serve calls add, which takes ownership of the sockets. The new pair replaces the placeholder pending in c.pair. pending has
+// recorded any close that was requested during the setup.
 func (c *conn) serve(pending *pendingPair, add func() (relay.Pair, error)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +78,7 @@ func (c *conn) serve(pending *pendingPair, add func() (relay.Pair, error)) error
 	pair, err := add()
 	if err != nil {
 		c.countServed(-1)
-		return serveRefusal(err)
+		return refusalForServeError(err)
 	}
 	c.pair, c.phase = pair, phaseServed
 	if closeReason != "" { // A graceful close was requested during the setup, too late for a refusal.
@@ -94,7 +94,7 @@ func (c *conn) finishRefused(rec accesslog.Record) {
 	c.finish(rec)
 }
 
-// neutralOutcome releases a lease without counting for or against the endpoint's health.
+// neutralOutcome releases a lease. Despite its name, Broken does not affect the endpoint's health.
 const neutralOutcome = balancer.Broken
 
 // done is called when both ends of a served connection are closed.
@@ -104,13 +104,13 @@ func (c *conn) done(res relay.Result) {
 		outcome = neutralOutcome
 	}
 	c.release(outcome)
-	why, status := c.countEnd(res)
-	end := c.recordEnd(res, why)
+	why, status := c.classifyAndCountEnd(res)
+	end := c.addToDeviceHistory(res, why)
 	c.trackReconnect(&end)
 	c.recordLoginEnd(res)
-	setupFromEndpoint := c.setupToClient // CONNACK and any AUTH, counted as the client got them.
+	setupFromEndpoint := c.setupBytesOut // CONNACK and any AUTH, in the form that the client got.
 	c.finish(accesslog.Record{
-		Status: status, Reason: why, Error: c.recordFailure(res, &end),
+		Status: status, Reason: why, Error: c.explainAndRecordFailure(res, &end),
 		DisconnectBy: end.Disconnect.Sender.String(), DisconnectCode: end.Disconnect.Code,
 		BytesReceived: res.FromClient, BytesSent: res.ToClient,
 		UpstreamBytesSent:     uint64(c.endpoint.setupToEndpoint) + res.ToUpstream,
@@ -137,8 +137,8 @@ func (c *conn) finish(rec accesslog.Record) {
 	c.unregister()
 	r := l.logRecords.Get().(*pooledRecord)
 	*r = pooledRecord{Record: rec}
-	r.BytesReceived += uint64(c.setupFromClient)
-	r.BytesSent += uint64(c.setupToClient)
+	r.BytesReceived += uint64(c.setupBytesIn)
+	r.BytesSent += uint64(c.setupBytesOut)
 	c.describe(r)
 	l.accessLog.Load().Log(&r.Record)
 	*r = pooledRecord{} // keep no references to the connection

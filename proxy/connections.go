@@ -24,7 +24,7 @@ type Connection struct {
 	Endpoint   string         `json:"endpoint"`
 	Name       string         `json:"endpoint_name,omitempty"`
 	Node       string         `json:"endpoint_node,omitempty"`
-	TLSVersion string         `json:"tls_version"` // the client's own, not a load balancer's, such as 1.2 or "unknown"; "" without TLS
+	TLSVersion string         `json:"tls_version"` // the client's own, not a load balancer's; such as 1.2 or "unknown"; "" without TLS
 	TLSCipher  string         `json:"tls_cipher"`  // "" if a load balancer terminates TLS
 	ServerName string         `json:"server_name"`
 	CommonName string         `json:"common_name"`  // from the verified client certificate; tls.identity can select another field
@@ -113,27 +113,27 @@ func (l *Listener) Clients() iter.Seq[*group.Client] {
 	return func(yield func(*group.Client) bool) {
 		var traits group.Client
 		l.conns.each(func(c *conn) bool {
-			traits = c.listedTraits()
+			traits = c.adminListTraits()
 			return yield(&traits)
 		})
 	}
 }
 
 func (c *conn) matches(f *group.Filter) bool {
-	traits := c.listedTraits()
+	traits := c.adminListTraits()
 	return f.Matches(&traits)
 }
 
-// listedTraits returns the values that filters match on, as [Connection] shows them. For an HTTP or gRPC connection from a load balancer,
-// the address is the load balancer's.
-func (c *conn) listedTraits() group.Client {
+// adminListTraits returns the values that filters match on, as [Connection] shows them. For an HTTP or gRPC connection from a load
+// balancer, the address is the load balancer's.
+func (c *conn) adminListTraits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.listedTraitsLocked()
+	return c.adminListTraitsLocked()
 }
 
-// listedTraitsLocked does not allocate, because it is called for a million connections at a time.
-func (c *conn) listedTraitsLocked() group.Client {
+// adminListTraitsLocked does not allocate, because it is called for a million connections at a time.
+func (c *conn) adminListTraitsLocked() group.Client {
 	lease, dedicated := c.protocolState().latestLease()
 	p, connect := c.client.protocol(), c.client.connect.unpack()
 	mayCarryMQTT := dedicated || !p.isHTTP && !p.isGRPC // An upgraded HTTP connection has a dedicated endpoint, and may carry anything.
@@ -163,7 +163,7 @@ func (c *conn) snapshot() Connection {
 	}
 	d.Obstacle = c.obstacle()
 	liveMovesOff := c.client.protocol().mqtt() && c.phase >= phaseServed && c.liveMoveRoute() == nil
-	// The route to the client's upstream may be gone only because websocket.terminate has changed. That is then the obstacle to report.
+	// A change of websocket.terminate can remove the route, which also sets liveMovesOff. Report the more specific obstacle then.
 	if liveMovesOff && d.Obstacle != served.TerminateChanged {
 		d.Obstacle = served.NotEnabled
 	}
@@ -173,7 +173,7 @@ func (c *conn) snapshot() Connection {
 	}
 	if c.phase >= phaseServed {
 		in, out := c.pair.Bytes()
-		d.BytesIn, d.BytesOut = uint64(c.setupFromClient)+in, uint64(c.setupToClient)+out
+		d.BytesIn, d.BytesOut = uint64(c.setupBytesIn)+in, uint64(c.setupBytesOut)+out
 		d.CommonName, d.ServerName = c.client.commonName(), c.client.serverName()
 		d.TLSCipher = cipherName(c.client.cipher())
 	}

@@ -44,12 +44,12 @@ func (l *connectionLimit) release() {
 	l.admitWaiting()
 }
 
-// await queues a connection, and returns nil when it has a slot. The error is errTooMany if the queue is full or maxWait has passed, and
-// net.ErrClosed if the stream is aborted. It is errLeftQueue if the client closes its side, unless mayHalfClose is set.
+// await queues a connection, and returns nil when it has a slot. The error is errRefusedByQueue if the queue is full or maxWait has passed,
+// and net.ErrClosed if the stream is aborted. It is errLeftQueue if the client closes its side, unless mayHalfClose is set.
 func (l *connectionLimit) await(stream *relay.Conn, maxWaiting int, maxWait time.Duration, mayHalfClose bool) error {
 	e := l.enqueue(stream, maxWaiting)
 	if e == nil {
-		return errTooMany
+		return errRefusedByQueue
 	}
 	l.admitWaiting() // A slot may have been released just before enqueue, while the queue was still empty.
 	until := time.Now().Add(maxWait)
@@ -61,7 +61,7 @@ func (l *connectionLimit) await(stream *relay.Conn, maxWaiting int, maxWait time
 		case !mayHalfClose && stream.PeerClosed():
 			err = errLeftQueue
 		case !time.Now().Before(until):
-			err = errTooMany
+			err = errRefusedByQueue
 		}
 		if err != nil && l.cancel(e) {
 			return err

@@ -27,20 +27,20 @@ func (l *Listener) Conns() iter.Seq[served.Conn] {
 	}
 }
 
-// protocolState hides how a connection uses endpoints. [requests] implements it for HTTP, which picks an endpoint for each request, and
+// protocolState hides how a connection uses endpoints. [httpConn] implements it for HTTP, which picks an endpoint for each request, and
 // [oneEndpoint] for all other protocols. The methods are called with conn.mu held.
 type protocolState interface {
 	// latestLease returns the lease of the latest endpoint. dedicated means that it serves the whole connection, not just one request.
 	latestLease() (l balancer.Lease, dedicated bool)
 	// destination implements [served.Conn].Destination for a connection with a dedicated endpoint, under the given settings.
-	destination(s *Settings) (upstream string, routedByShare bool)
+	destination(s *Settings) (upstream string, matchedPercentRoute bool)
 	// endlessResponses returns the HTTP responses of unknown length that are in progress.
 	endlessResponses() []served.Conn
 	// closeIfIdle closes an HTTP connection as soon as no request is in progress.
 	closeIfIdle(why string)
 }
 
-// protocolState must be called with c.mu held. For HTTP, c.pair is a [requests].
+// protocolState must be called with c.mu held. For HTTP, c.pair is an [httpConn].
 func (c *conn) protocolState() protocolState {
 	if t, ok := c.pair.(protocolState); ok {
 		return t
@@ -65,7 +65,7 @@ func (c *conn) Info() served.Info {
 		Expiry: connect.expiresAfter(),
 	}
 	if lease, dedicated := c.protocolState().latestLease(); dedicated {
-		info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), !p.mqtt() // Opaque (unparsed) includes upgraded HTTP.
+		info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), !p.mqtt() // Upgraded HTTP is as opaque as raw TCP.
 	}
 	info.Orphaned = p.mqtt() && c.isOrphaned() // The endpoint has closed it, or probably has.
 	if c.closing.Load() {
@@ -80,11 +80,11 @@ func (c *conn) Info() served.Info {
 func (c *conn) Traits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := c.listedTraitsLocked()
+	t := c.adminListTraitsLocked()
 	// A load balancer's connection carries many clients' requests, so it has no client address, unless it was upgraded for one client.
 	switch p := c.pair.(type) {
-	case *requests:
-		upgradeRequest := p.Upgrade()
+	case *httpConn:
+		upgradeRequest := p.Upgrade() // If nil, address is zero.
 		if address, isForwarder := p.forwardedAddr(upgradeRequest); isForwarder {
 			t.Address = address
 		}
@@ -97,8 +97,8 @@ func (c *conn) Traits() group.Client {
 }
 
 // Destination returns the upstream that the client would reach if it reconnected now, or "" for none.
-// routedByShare says that it has met the conditions of a route for a percentage of clients.
-func (c *conn) Destination() (upstream string, routedByShare bool) {
+// matchedPercentRoute says that it has ever matched a route that takes only N % of its matches. Destination records such a match in c.
+func (c *conn) Destination() (upstream string, matchedPercentRoute bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s, t := c.listener.settingsOnReconnect(), c.protocolState()
@@ -161,23 +161,23 @@ func (t oneEndpoint) latestLease() (balancer.Lease, bool) {
 	return l, t.conn.phase >= phaseServed && l.Upstream() != ""
 }
 
-func (t oneEndpoint) destination(s *Settings) (upstream string, routedByShare bool) {
+func (t oneEndpoint) destination(s *Settings) (upstream string, matchedPercentRoute bool) {
 	c, client := t.conn, t.conn.client.forRoutes()
 	switch {
 	case !s.Allows(client.Source) || s.Bans(client.ClientID, client.Username, client.Source):
 		return "", false
 	case s.Routes == nil:
-		return s.Route.Name, c.routedByShare
+		return s.Route.Name, c.matchedPercentRoute // The default upstream.
 	case c.client.protocol().mayHaveHTTPHeaders && c.client.extra.request == nil && s.Routes.Table.ReadsRequests():
 		// The routes now need the host or path of the client's request, which was not kept. Assume that the upstream is unchanged.
 		return c.endpoint.lease.Upstream(), false
 	}
-	if choice := s.Routes.ChoiceOf(&client); choice.Upstream != "" && choice.Route.Upstream != nil {
+	if choice := s.Routes.ChoiceOf(&client); choice.Upstream != "" && choice.Route.Upstream != nil { // It serves MQTT or TCP.
 		upstream = choice.Upstream
 	}
-	// Remember the match for good. If the percentage route is removed, its clients must be rerouted, but the new routes cannot identify them.
-	c.routedByShare = c.routedByShare || s.Routes.Table.Splits(&client)
-	return upstream, c.routedByShare
+	// Never clear the flag. If the percentage route is removed, its clients must be rerouted, but the new routes cannot identify them.
+	c.matchedPercentRoute = c.matchedPercentRoute || s.Routes.Table.Splits(&client)
+	return upstream, c.matchedPercentRoute
 }
 
 func (oneEndpoint) endlessResponses() []served.Conn { return nil }

@@ -15,14 +15,14 @@ import (
 // decide asks package access whether an MQTT or TCP client is allowed, and which upstream it gets for the life of its connection. It uses
 // the listener's current settings. If the client is allowed, decide prepares s.login, which will connect to an endpoint.
 func (s *setup) decide(r *access.Request) error {
-	s.renewSettings()
+	s.pickUpReload()
 	if refused := s.settings.checkHandshake(s.client.extra); refused != nil {
 		return refused
 	}
 	r.Protocol = string(s.client.protocol().name)
 	d, err := s.settings.Decide(&s.peer, r)
 	s.setClient(&d.Client)
-	s.listener.routed.add(d.Choice)
+	s.listener.clientsByRoute.add(d.Choice)
 	if err == nil && !d.Upstream().servesMQTTOrTCP() {
 		err = access.ErrNoRoute // the route serves only HTTP or gRPC
 	}
@@ -38,12 +38,13 @@ func (s *setup) decide(r *access.Request) error {
 	if d.Host != "" || d.Path != "" {
 		s.client.editExtra().request = &routedRequest{d.Host, d.Path}
 	}
-	s.decision, s.login = d, d.Upstream().login(&s.client)
+	s.decision, s.login = d, d.Upstream().newLogin(&s.client)
+	// As the Caller, s.pending lets a close cancel the login.
 	s.login.Caller, s.login.Timeout, s.login.OneEndpoint = s.pending, d.Upstream().ConnackTimeout, s.settings.OneEndpoint
 	s.login.MaxTimeout = d.Upstream().MaxConnackWait
 	if routes := s.settings.Routes; routes != nil {
 		client := s.client.forRoutes()
-		s.routedByShare = routes.Table.Splits(&client) // A percentage decides the route, whether or not it includes this client.
+		s.matchedPercentRoute = routes.Table.Splits(&client) // Even if the client is outside the route's percentage.
 	}
 	return nil
 }
@@ -90,7 +91,7 @@ func (s *setup) setClient(client *access.Client) {
 	oldAddr := s.client.realAddr().Addr()
 	forwardedAddr := client.Named() // From a header such as X-Forwarded-For, or zero.
 	s.client.editExtra().reported = &reportedClient{client: forwardedAddr, commonName: client.CommonName(), serverName: client.ServerName()}
-	s.copyToConn()
+	s.exposeConnState()
 	// If a reload has changed trust_forwarded, MaxConnectionsPerIP may have counted the client under another address.
 	if newAddr := s.client.realAddr().Addr(); s.slotsHeld&perIPLimit != 0 && newAddr != oldAddr {
 		s.listener.limiter.perIP.release(oldAddr)
@@ -101,13 +102,13 @@ func (s *setup) setClient(client *access.Client) {
 // peerInfo describes the peer of an HTTP or gRPC connection. It is kept after the [setup], because access is decided for each request.
 type peerInfo struct {
 	peer      access.Peer
-	handshake *clientExtra // has the result of the TLS handshake; nil if the requests are only redirected to https
+	handshake *clientExtra // has the TLS details; nil if the requests are only redirected to https
 	handshakeRules
 }
 
 // handshakeRules are the TLS settings as they were during a connection's handshake. A reload may have changed them since.
 type handshakeRules struct {
-	identity      certs.Identity
+	identityField certs.Identity
 	certRequested bool // The client was asked for a certificate.
 }
 
@@ -119,10 +120,11 @@ func (s *Settings) handshakeRules() handshakeRules {
 // logs and the admin API from showing the load balancer's certificate as the client's.
 func (s *setup) keepPeerInfo() peerInfo {
 	if s.peerIsForwarder() {
-		client, _ := s.settings.Identify(&s.peer, new(forwarded.Fields)) // Each request gets its own decision, and its own error.
+		// Unlike nil, empty fields mean a forwarded client. Each request gets its own error later.
+		client, _ := s.settings.Identify(&s.peer, new(forwarded.Fields))
 		s.setClient(&client)
 	}
-	s.peer.Detach()
+	s.peer.Detach() // From the socket.
 	return peerInfo{s.peer, s.client.extra, s.handshakeRules}
 }
 

@@ -43,7 +43,7 @@ func (s *setup) keepDestination(destination netip.AddrPort) {
 	}
 }
 
-func (s *setup) keepHandshake(state *tls.ConnectionState, err error) {
+func (s *setup) keepHandshakeForLog(state *tls.ConnectionState, err error) {
 	d := s.editDetails(accesslog.NeedHandshake | accesslog.NeedCertificate)
 	if d == nil {
 		return

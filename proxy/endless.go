@@ -14,7 +14,7 @@ import (
 // that these actions can target the single response instead of its whole connection.
 type endlessResponse struct {
 	served.Immovable
-	httpConn *requests
+	httpConn *httpConn
 	response *web.Endless
 }
 
@@ -29,25 +29,25 @@ func (e *endlessResponse) Info() served.Info {
 	return info
 }
 
-// Traits returns only the client's address from a load balancer's forwarding header, if any. Kicking that address then ends this response,
+// Traits returns what a kick can match: just the client's address from a load balancer's header, if any. Such a kick ends this response,
 // while the load balancer's connection stays open for its other clients.
 func (e *endlessResponse) Traits() group.Client {
 	address, _ := e.httpConn.forwardedAddr(e.response.Request)
 	return group.Client{Address: address}
 }
 
-// Destination returns the upstream that would get the request now.
-func (e *endlessResponse) Destination() (upstream string, routedByShare bool) {
+// Destination returns the upstream that would get the request now. Percentage routes are not tracked for HTTP.
+func (e *endlessResponse) Destination() (upstream string, matchedPercentRoute bool) {
 	return e.httpConn.upstreamFor(e.httpConn.conn.listener.settingsOnReconnect(), e.response.Request), false
 }
 
-// Misplaced returns false, even if another endpoint might get the request now.
+// Misplaced returns false, so that a rebalance leaves the response alone.
 func (e *endlessResponse) Misplaced() bool { return false }
 
 // Revoked returns false, because a revoked certificate closes the whole connection, which also ends the response.
 func (e *endlessResponse) Revoked() bool { return false }
 
-// Close ends the response. In a shutdown, it allows at least the grace period that [SpareResponses] has set.
+// Close ends the response. within is its grace period, which a shutdown may extend to responseGraceEnd.
 func (e *endlessResponse) Close(why string, within time.Duration) {
 	if until := e.httpConn.conn.listener.responseGraceEnd.Load(); until != nil && why == reason.Shutdown {
 		within = max(within, time.Until(*until))

@@ -24,11 +24,11 @@ type endpointExtra struct {
 	earlier *[]accesslog.Attempt // It may be nil. A plain slice would double the struct's size.
 }
 
-// linkTo returns the link to an endpoint. earlier lists the endpoints that failed before, or that the client has left in a live move.
-func linkTo(e *reach.Endpoint, earlier []accesslog.Attempt) endpointLink {
+// linkTo returns the link to an endpoint. earlierAttempts lists the endpoints that failed, or that the client has left in a live move.
+func linkTo(e *reach.Endpoint, earlierAttempts []accesslog.Attempt) endpointLink {
 	link := endpointLink{lease: e.Lease, connectTime: microsOf(e.ConnectTime), setupToEndpoint: uint32(e.Sent)}
-	if len(earlier) > 0 {
-		link.extra = &endpointExtra{e.Source, new(earlier)}
+	if len(earlierAttempts) > 0 {
+		link.extra = &endpointExtra{e.Source, new(earlierAttempts)}
 	} else if e.Source.Source().IsValid() {
 		link.extra = &endpointExtra{source: e.Source}
 	}

@@ -16,7 +16,7 @@ type refusal struct {
 	reason     string
 	status     int   // an HTTP-style status for the access log, as in nginx
 	err        error // details for operators; may be nil
-	tellClient bool  // Read the first message of a client that is over a limit, in order to respond; see [setup.readBeforeRefusing].
+	tellClient bool  // Respond to a client that is over a limit; see [setup.readBeforeRefusing].
 
 	commonName string // from the client's certificate, if the handshake has failed
 }
@@ -40,8 +40,8 @@ func (r *refusal) text() string { return refused.Text(r.reason, r.err) }
 // closingRefusal returns the refusal for a connection that mqedge is already closing. [setup.refuse] fills in the reason.
 func closingRefusal() *refusal { return &refusal{status: 503} }
 
-// serveRefusal returns the refusal for an error in passing a connection to the relay, the HTTP server or a gRPC upstream.
-func serveRefusal(err error) *refusal {
+// refusalForServeError returns the refusal for an error in passing a connection to the relay, the HTTP server or a gRPC upstream.
+func refusalForServeError(err error) *refusal {
 	if dial.IsLocal(err) {
 		return &refusal{reason: reason.LocalLimit, status: 500, err: err}
 	}

@@ -15,7 +15,7 @@ import (
 
 // grpcHandler passes each gRPC connection to one upstream, which then reads the calls on that connection. The upstream also gets a
 // [callGate], which makes the access decision for each call before the upstream forwards the call.
-type grpcHandler struct{ refusesSilently }
+type grpcHandler struct{ noRefusalResponse }
 
 func (grpcHandler) read(s *setup) error {
 	first, err := s.stream.peekPreface(s.settings.HandshakeTimeout)
@@ -30,7 +30,7 @@ func (grpcHandler) serve(s *setup) error {
 	if s.closeRequested() {
 		return closingRefusal()
 	}
-	s.renewSettings()
+	s.pickUpReload()
 	l := s.listener
 	// If the route can differ from call to call, for example because it matches on the path, only the gate can decide. Otherwise one decision
 	// here can refuse the whole connection.
@@ -38,7 +38,7 @@ func (grpcHandler) serve(s *setup) error {
 	if !perCall || upstream == nil {
 		request := &access.Request{Protocol: string(GRPC)}
 		d, err := s.settings.Decide(&s.peer, request)
-		l.routed.add(d.Choice)
+		l.clientsByRoute.add(d.Choice)
 		if err != nil && !errors.Is(err, access.ErrNoRoute) {
 			return accessRefusal(err)
 		}

@@ -15,9 +15,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// handshake performs the TLS handshake, if the listener has TLS. Afterwards s.stream.conn is the TLS connection.
+// handshake performs the TLS handshake, if the listener has TLS. Afterwards s.stream.conn is the TLS connection. A refusal's HTTP-style
+// status is for the access log.
 func (s *setup) handshake() error {
-	settings, stream, p := s.settings, s.stream.tcp, s.client.protocol()
+	settings, tcp, p := s.settings, s.stream.tcp, s.client.protocol()
 	s.handshakeRules = settings.handshakeRules()
 	// An HTTP connection that upgrades to MQTT over WebSocket is set up a second time, and has had its handshake.
 	if settings.TLS == nil || s.upgradedFromHTTP || p.name == Auto && beginsWithoutTLS(s) {
@@ -25,29 +26,29 @@ func (s *setup) handshake() error {
 	}
 	start := time.Now()
 	gate := handshakeGate{setup: s, deadline: start.Add(settings.HandshakeTimeout)}
-	stream.SetDeadline(gate.deadline)
+	tcp.SetDeadline(gate.deadline)
 	var beforeFullHandshake func() error
 	if settings.FullHandshakes.PerSecond > 0 {
 		beforeFullHandshake = gate.wait
 	}
 	if p.mqtt() || p.name == Auto { // The TLS session ticket can wait for the next write, because at least a CONNACK will follow.
-		stream.DelayTicket()
+		tcp.DelayTicket()
 	}
-	stream.LimitRecords(settings.MaxRecordSize)
-	if settings.StdRecords {
-		stream.UseStdRecords()
+	tcp.LimitRecords(settings.MaxRecordSize)
+	if settings.StdRecords { // crypto/tls encrypts the records, not the relay.
+		tcp.UseStdRecords()
 	}
 	s.stream.slowClientTimer.begin()
-	secure, state, err := s.listener.relay.Handshake(stream, settings.TLS, beforeFullHandshake)
+	secure, state, err := s.listener.relay.Handshake(tcp, settings.TLS, beforeFullHandshake)
 	s.stream.slowClientTimer.end()
 	if gate.refused != nil {
 		return gate.refused
 	}
-	if errors.Is(err, certs.ErrNoAnswer) {
+	if errors.Is(err, certs.ErrNoAnswer) { // An ACME CA asks for an unknown challenge.
 		return &refusal{reason: reason.Challenge, status: 400, err: err}
 	}
 	took := time.Since(start) - gate.waited
-	s.keepHandshake(&state, err)
+	s.keepHandshakeForLog(&state, err)
 	if err != nil {
 		s.listener.countHandshake(handshakeFailed, took)
 		why := reason.TLSFailed
@@ -60,7 +61,7 @@ func (s *setup) handshake() error {
 		// Keep what the failed handshake has revealed, for the logs.
 		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, nil, &s.listener.sharedTLS)
 		if failed, ok := errors.AsType[*relay.HandshakeError](err); ok && settings.Certificates != nil {
-			err = settings.Certificates.WithSuiteList(err, failed.Hello, state.Version)
+			err = settings.Certificates.WithSuiteList(err, failed.Hello, state.Version) // May add advice.
 		}
 		return &refusal{reason: why, status: 400, err: explainHandshake(err), commonName: rejectedName(state, err)}
 	}
@@ -75,7 +76,7 @@ func (s *setup) handshake() error {
 	info := tlsInfo{version: state.Version, cipher: state.CipherSuite, serverName: state.ServerName, alpn: state.NegotiatedProtocol}
 	_, info.stdRecords = secure.(*relay.StdTLS)
 	var identityErr error
-	// With ClientsVerified, verification may leave VerifiedChains empty.
+	// ClientsVerified allows for package certs' own verification, which leaves VerifiedChains empty.
 	if len(state.VerifiedChains) > 0 || settings.ClientsVerified && len(state.PeerCertificates) > 0 {
 		info.verified = true
 		info.clientCN, identityErr = settings.Identity.Of(state.PeerCertificates[0])
@@ -86,7 +87,7 @@ func (s *setup) handshake() error {
 		chains, chainsErr = store.Chains(state)
 	}
 	s.client.setTLS(info, chains, &s.listener.sharedTLS)
-	s.copyToConn()
+	s.exposeConnState()
 	s.stream.conn = secure
 	s.peer.UseTLS(proxyheader.TLS{
 		ALPN: info.alpn, ServerName: info.serverName, Version: info.versionName(), Cipher: cipherName(info.cipher),
@@ -142,10 +143,11 @@ type handshakeGate struct {
 // wait blocks until the rate limit allows a full handshake. [relay.Relay.Handshake] calls it if the client resumes no TLS session. After
 // an error the socket is closed, because no TLS alert tells a client to try again later.
 func (g *handshakeGate) wait() error {
-	s, began, err := g.setup, time.Now(), errTooMany
-	if !s.refusing { // A client that will be refused anyway must not count towards the rate. For that client, err stays errTooMany.
+	// A client that will be refused anyway must not count towards the rate. It gets this error without queueing.
+	s, began, err := g.setup, time.Now(), errRefusedByQueue
+	if !s.refusing {
 		s.stream.slowClientTimer.end()
-		const mayHalfClose = false
+		const mayHalfClose = false // The client still has to send.
 		err = s.listener.handshakePacer.wait(s.stream.tcp, s.client.realAddr().Addr(), mayHalfClose)
 		s.stream.slowClientTimer.begin()
 	}

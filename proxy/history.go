@@ -10,9 +10,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// recordEnd adds the end of an accepted MQTT client's connection to the device history, [Settings].Devices, and counts its DISCONNECT. It
+// addToDeviceHistory adds the end of an accepted MQTT client's connection to [Settings].Devices, and counts its DISCONNECT. It
 // returns the entry. For any other connection, it does nothing and returns the zero value.
-func (c *conn) recordEnd(res relay.Result, why string) device.End {
+func (c *conn) addToDeviceHistory(res relay.Result, why string) device.End {
 	if !c.client.protocol().mqtt() || !c.client.connackAccepted() {
 		return device.End{}
 	}

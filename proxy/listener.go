@@ -35,9 +35,9 @@ type Listener struct {
 	lastID  atomic.Uint64
 
 	limiter        limiter
-	reclaimer      reclaimer    // closes slow clients to make room for new ones
+	reclaimer      reclaimer    // closes clients that are slow to log in, to make room
 	grpcConns      atomic.Int64 // counts only served connections
-	onlyGRPC       atomic.Bool  // the process is shutting down, and refuses all other protocols
+	onlyGRPC       atomic.Bool  // set in a shutdown, during which EMQX still needs its gRPC hooks
 	connectPacer   *pacer       // for ConnectRate
 	handshakePacer *pacer       // for FullHandshakes
 	numRefusing    atomic.Int32 // connections over a limit that are being refused; see maxRefusing
@@ -47,26 +47,26 @@ type Listener struct {
 	web            *web.Server  // for HTTP
 
 	accepted       atomic.Uint64
-	served         atomic.Uint64
+	servedTotal    atomic.Uint64
 	adopted        atomic.Uint64 // from the previous process, in an upgrade
 	handedOver     atomic.Uint64 // to the next process
 	acceptErrors   atomic.Uint64
 	refused        counterMap[string] // by reason
 	closed         counterMap[string] // by reason
-	declined       counterMap[string] // logins that endpoints have refused, by the name of the CONNACK code
+	declined       counterMap[string] // endpoints' refusing CONNACKs, by the name of the code
 	disconnects    counterMap[mqtt.Disconnect]
 	failedRequests counterMap[string] // HTTP requests and gRPC calls, by reason
-	closedEarly    atomic.Uint64      // see [Stats].ClosedEarly
+	closedEarly    atomic.Uint64      // by the endpoint; see [Stats].ClosedEarly
 	bytes          relay.Counters
-	routed         routeCounts
+	clientsByRoute routeCounts
 	handshakes     [numHandshakeResults]atomic.Uint64
 	connacks       [256]atomic.Uint64 // by reason code
 	lastRefusal    atomic.Pointer[string]
 	refusedHistory refused.History
 	logins         logins.Log
 	outdatedTLS    outdatedClients          // Clients whose handshake the current settings would refuse.
-	issuers        counterMap[certs.Issuer] // Served connections, by the issuer of the client certificate.
-	servedByKind   counterMap[connKind]     // Served connections, by protocol, versions, cipher and upstream.
+	issuers        counterMap[certs.Issuer] // Served open connections, by the issuer of the client certificate.
+	servedByKind   counterMap[connKind]     // Served open connections, by protocol, versions, cipher and upstream.
 
 	moveStageTimeout time.Duration // 0 means the default of package livemove. Only tests set it.
 

@@ -15,7 +15,7 @@ import (
 // A live move gives a connected MQTT client another endpoint; see package livemove. An obstacle is the reason why a client cannot
 // be moved, such as [served.NotMQTT]. The empty string means that there is no obstacle.
 
-// Obstacle implements [served.Conn]. It does not check that live moves are enabled.
+// Obstacle implements [served.Conn]. Disabled live moves are not an obstacle here.
 func (c *conn) Obstacle() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -31,21 +31,21 @@ func (c *conn) obstacle() string {
 		return served.Busy
 	case !relayCanMove(c.listener.relay, &c.client, c.currentRoute()):
 		return served.Unsupported
-	case c.terminateChanged():
+	case c.terminateSettingChanged():
 		return served.TerminateChanged
-	case moveState != nil:
+	case moveState != nil: // It tracks obstacles that arise after the login.
 		return moveState.Obstacle().String()
 	case c.moveObstacle != takeover.None:
 		return c.moveObstacle.String()
-	case c.liveMoveRoute() != nil: // CONNECT was not kept, because live moves were off then.
+	case c.liveMoveRoute() != nil: // Live moves are on now, but were off at the login, so CONNECT was not kept.
 		return served.NotKept
 	}
 	return ""
 }
 
-// terminateChanged reports whether websocket.terminate has changed since this WebSocket client connected. That setting decides whether
-// endpoints get plain MQTT or WebSocket. A live move repeats the first login, which may then no longer suit their ports. c.mu is held.
-func (c *conn) terminateChanged() bool {
+// terminateSettingChanged reports whether websocket.terminate has changed since this WebSocket client connected. That setting decides
+// whether endpoints get plain MQTT or WebSocket. A live move repeats the first login, which may no longer suit their ports. c.mu is held.
+func (c *conn) terminateSettingChanged() bool {
 	p := c.client.protocol()
 	return p.name == MQTTOverWebSocket && p.unwrapsWebSocket != c.listener.settings.Load().TerminateWebSocket
 }
@@ -60,7 +60,7 @@ func (c *conn) Move(why string, onResult func(served.MoveResult)) {
 		c.closeNow(reason.InternalError)
 		onResult(served.MoveResult{Outcome: served.Ended, Reason: obstacle})
 	default:
-		onResult(served.MoveResult{Reason: obstacle})
+		onResult(served.MoveResult{Outcome: served.Stayed, Reason: obstacle})
 	}
 }
 
@@ -72,7 +72,7 @@ func (c *conn) beginMove(why string, onResult func(served.MoveResult)) (*livemov
 	if obstacle := c.obstacle(); obstacle != "" || route == nil {
 		return nil, cmp.Or(obstacle, served.NotEnabled)
 	}
-	login := route.login(&c.client)
+	login := route.newLogin(&c.client)
 	login.Timeout, login.MaxResponse = route.ConnackTimeout, l.settings.Load().MaxConnectSize
 	m, obstacle := livemove.New(livemove.Options{
 		Relay: l.relay, Counters: &l.bytes, StageTimeout: l.moveStageTimeout, MaxStall: c.maxStall(),
@@ -102,7 +102,7 @@ func (c *conn) beginMove(why string, onResult func(served.MoveResult)) (*livemov
 // endpoint's keepalive timer, so the endpoint would notice a dead client too late. silence is how long the client has sent nothing, or 0 if
 // the timer was not restarted. c.mu is held.
 func (c *conn) continueKeepAlive(silence time.Duration) {
-	limit := keepAlives(c.client.keepAlive, brokerMultiplier)
+	limit := scaledKeepAlive(c.client.keepAlive, brokerMultiplier)
 	// EMQX may close a silent client somewhat after the limit, because it checks only periodically. A client that is still connected far
 	// beyond the limit must have had its keepalive lengthened through EMQX's API.
 	lengthenedByEMQX := silence > limit*3/2
@@ -110,11 +110,11 @@ func (c *conn) continueKeepAlive(silence time.Duration) {
 	if silence == 0 || lengthenedByEMQX || enforcedByRelay {
 		return
 	}
-	bytesBefore, _ := c.pair.Bytes()
+	fromClientBefore, _ := c.pair.Bytes()
 	time.AfterFunc(max(limit-silence, time.Second), func() { // At least a second, so that the relay can read what arrived during the move.
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if bytesNow, _ := c.pair.Bytes(); bytesNow == bytesBefore && c.phase == phaseServed {
+		if fromClientNow, _ := c.pair.Bytes(); fromClientNow == fromClientBefore && c.phase == phaseServed {
 			c.pair.Close(relay.IdleTimeout)
 		}
 	})
@@ -126,15 +126,15 @@ func (c *conn) replaceEndpoint(next reach.Endpoint, sent, received uint64) reach
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	old := c.endpoint
-	a := old.attempt()
-	setupFromEndpoint := c.setupToClient // CONNACK and any AUTH, counted as the client got them.
-	a.BytesSent, a.BytesReceived = uint64(old.setupToEndpoint)+sent, uint64(setupFromEndpoint)+received
+	oldAttempt := old.attempt()
+	setupFromEndpoint := c.setupBytesOut // CONNACK and any AUTH, in the form that the client got.
+	oldAttempt.BytesSent, oldAttempt.BytesReceived = uint64(old.setupToEndpoint)+sent, uint64(setupFromEndpoint)+received
 	for _, earlier := range old.earlier() {
-		a.BytesSent -= earlier.BytesSent
-		a.BytesReceived -= earlier.BytesReceived
+		oldAttempt.BytesSent -= earlier.BytesSent
+		oldAttempt.BytesReceived -= earlier.BytesReceived
 	}
-	c.endpoint = linkTo(&next, append(old.earlier(), a))
-	c.endpoint.setupToEndpoint = old.setupToEndpoint // The pair counts all later bytes, including the login at next.
+	c.endpoint = linkTo(&next, append(old.earlier(), oldAttempt))
+	c.endpoint.setupToEndpoint = old.setupToEndpoint // Totals begin with the first login. Later logins are part of sent.
 	return reach.Endpoint{Lease: old.lease, Source: old.source()}
 }
 

@@ -20,6 +20,7 @@ const maxRefusalSize = 16
 // Logins returns the log of recent logins.
 func (l *Listener) Logins() *logins.Log { return &l.logins }
 
+// loginIdentity hashes the client id and the address. Name is 0 unless the client chose its id.
 func (c *client) loginIdentity() logins.Client {
 	return logins.Client{Name: uint64(c.idHash()), Address: uint64(balancer.KeyOfAddr(c.realAddr().Addr())), Port: c.realAddr().Port()}
 }
@@ -51,7 +52,7 @@ func (s *setup) recordRelayedLogin() {
 // client that shows no sign of being a device is marked as a possible port scanner.
 func (s *setup) recordRefusedLogin(r *refusal, explanation refused.Explanation, facts refused.Facts) {
 	mayBeServerFault := reason.ForOperators(r.reason) // Such a refusal matters, whoever the client is.
-	looksLikeDevice := facts.Progress >= refused.SentConnect || r.commonName != "" || mayBeServerFault || refused.RejectsServer(r.err)
+	unlikelyScanner := facts.Progress >= refused.SentConnect || r.commonName != "" || mayBeServerFault || refused.RejectsServer(r.err)
 	switch r.reason {
 	case reason.Blocked:
 		s.listener.logins.Block(s.client.loginIdentity())
@@ -68,16 +69,16 @@ func (s *setup) recordRefusedLogin(r *refusal, explanation refused.Explanation, 
 		if mayBeHealthCheck {
 			return
 		}
-		if failed := s.login.Failed(); len(failed) > 0 { // If most clients give up, the endpoint is to blame, so name it.
+		if failed := s.login.Failed(); len(failed) > 0 { // Name the endpoint, which may be to blame.
 			explanation = refused.Explanation{What: "the client gave up waiting for " + failed[len(failed)-1].Addr, Remedy: "check whether that endpoint hangs, or what it waits for"}
 		}
 	}
 	if refused.IsProxyMismatch(r.reason, r.err) {
-		looksLikeDevice = true
+		unlikelyScanner = true
 		explanation.Remedy = "make the PROXY protocol of the load balancer agree with proxy_protocol.trust of the listener"
 	}
 	a := s.loginAttempt(&logins.Failure{Reason: r.reason, What: explanation.What, Remedy: explanation.Remedy})
-	if !looksLikeDevice {
+	if !unlikelyScanner {
 		a.Failure.Doubt = logins.MayBeScanner
 	}
 	// The name in a rejected certificate tells apart devices that share an address.
@@ -105,19 +106,19 @@ func (c *conn) loginFailure(res relay.Result) *logins.Failure {
 	}
 	switch {
 	case c.client.protocol().mqtt():
-		follower := c.packetFollower()
-		if follower == nil || follower.ClientLeft() { // ClientLeft means that it has sent DISCONNECT.
+		follower := c.packetFollower()                // The packet parser, or nil if it is unavailable.
+		if follower == nil || follower.ClientLeft() { // "Left" means "sent DISCONNECT".
 			return nil
 		}
 		f.Remedy = "see EMQX's log for a forbidden topic, and mqedge reconnects for clients with the same id"
-		if follower.ServerLeft() { // The endpoint has sent DISCONNECT.
+		if follower.ServerLeft() {
 			x := refused.ExplainDisconnect("the endpoint", follower.Disconnect().Code)
 			f.What, f.Remedy = x.What, x.Remedy
 		}
 	case res.FromUpstream > maxRefusalSize:
-		f.Doubt = logins.MayBeComplete
+		f.Doubt = logins.MayBeComplete // Perhaps a normal short exchange.
 	default:
-		f.Doubt = logins.MayBeScanner
+		f.Doubt = logins.MayBeScanner // A refusal, but perhaps of a scanner.
 	}
 	return f
 }

@@ -112,7 +112,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		counter(m.acceptErrors, s.AcceptErrors)
 		counter(m.bytes, s.BytesIn, "in")
 		counter(m.bytes, s.BytesOut, "out")
-		for key, n := range l.routed.byKind(l.settings.Load().Routes) {
+		for key, n := range l.clientsByRoute.byKind(l.settings.Load().Routes) {
 			counter(m.routed, n, key.kind, key.upstream) // kind is what the route matches on, such as "client_id".
 		}
 		byLabel(counter, m.refused, s.Refused)

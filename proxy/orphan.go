@@ -26,5 +26,5 @@ func (c *conn) maxStall() time.Duration {
 	if c.client.keepAlive == 0 {
 		return maxStallWithoutKeepAlive
 	}
-	return keepAlives(c.client.keepAlive, max(c.listener.settings.Load().KeepAliveMultiplier, brokerMultiplier))
+	return scaledKeepAlive(c.client.keepAlive, max(c.listener.settings.Load().KeepAliveMultiplier, brokerMultiplier))
 }

@@ -30,13 +30,14 @@ func (s *Settings) checkHandshake(x *clientExtra) *refusal {
 	return nil
 }
 
-// reasonForNewHandshake returns why the connection should be closed after this HTTP request or gRPC call, or "" to keep it open. Only a
-// new handshake can get a missing certificate, or read another identity field from it. refused is nil if the request is served.
+// reasonForNewHandshake returns why the connection should be closed after this HTTP request or gRPC call, or "" to keep it open. Closing
+// forces a new handshake, which is needed to get a missing certificate or to apply a changed tls.identity. refused may be nil.
 func (from *peerInfo) reasonForNewHandshake(s *Settings, client *access.Client, refused *refusal) (why string) {
 	switch {
+	// A load balancer's new handshake would not identify a forwarded client.
 	case refused != nil && (refused.reason == reason.TLSOutdated || refused.reason == reason.NoIdentity && !client.Forwarded()):
 		return refused.reason
-	case from.identity != s.Identity && from.handshake != nil && from.handshake.tls.verified:
+	case from.identityField != s.Identity && from.handshake != nil && from.handshake.tls.verified:
 		return reason.TLSOutdated
 	}
 	return ""
@@ -44,8 +45,9 @@ func (from *peerInfo) reasonForNewHandshake(s *Settings, client *access.Client, 
 
 // mayForceReconnect reports whether a gRPC connection that needs a new handshake may be closed.
 //
-// It may, unless the call is a refused hook of EMQX and the handshake has already asked for a certificate. A new handshake would probably
-// fail too, and EMQX would not reconnect until its exhook is restarted. An open connection works again once the settings are restored.
+// It must stay open if the call is a refused hook of EMQX and the handshake has already asked for a certificate. In that case a new
+// handshake would probably fail too, and EMQX would not reconnect until its exhook is restarted. An open connection works again once the
+// settings are restored.
 func (from *peerInfo) mayForceReconnect(path string, refused *refusal) bool {
 	return !isHookCall(path) || refused == nil || !from.certRequested
 }
@@ -117,7 +119,7 @@ func (l *Listener) countOutdated(s *Settings) error {
 // they carry a WebSocket.
 func (c *conn) outdatedBy(s *Settings) (cause string, isGRPC bool) {
 	c.mu.Lock()
-	_, hasOwnEndpoint := c.protocolState().latestLease() // For HTTP, only after an upgrade.
+	_, hasOwnEndpoint := c.protocolState().latestLease() // For HTTP, only after an Upgrade request.
 	p, x, served := c.client.protocol(), c.client.extra, c.phase >= phaseServed
 	c.mu.Unlock()
 	if !served || p.isHTTP && !hasOwnEndpoint || c.closing.Load() {
@@ -126,14 +128,14 @@ func (c *conn) outdatedBy(s *Settings) (cause string, isGRPC bool) {
 	if r := s.checkHandshake(x); r != nil {
 		return r.err.Error(), p.isGRPC
 	}
-	describedByBalancer := x.reported != nil
-	if s.NeedsIdentity && !x.tls.verified && !describedByBalancer {
+	describedByLoadBalancer := x.reported != nil
+	if s.NeedsIdentity && !x.tls.verified && !describedByLoadBalancer {
 		return "the client has sent no certificate, which tls.identity now requires", p.isGRPC
 	}
 	return "", false
 }
 
-// HasClientsOf reports whether a connected client has the given expiring CA in its certificate chain.
+// HasClientsOf reports whether a connected client has the CA that ca describes in its certificate chain.
 func (l *Listener) HasClientsOf(ca certs.Expiry) bool {
 	for issuer, clients := range l.issuers.snapshot() {
 		if clients > 0 && issuer.DependsOn(ca) {

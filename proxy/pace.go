@@ -17,8 +17,8 @@ import (
 const paceStep = 5 * time.Millisecond
 
 var (
-	errTooMany   = errors.New("the queue is full, or the wait was too long")
-	errLeftQueue = errors.New("the client closed the connection while it waited")
+	errRefusedByQueue = errors.New("the queue is full, or the wait was too long")
+	errLeftQueue      = errors.New("the client closed the connection while it waited")
 )
 
 // pacer limits the rate of new connections, or of full TLS handshakes, by making clients wait. Its [admit.Gate] is a token bucket with a
@@ -53,8 +53,8 @@ func (p *pacer) waiting() int {
 }
 
 // wait blocks until the rate limit admits a connection. from is the client's address. Call it only from the [setup] of stream. It returns
-// errTooMany if the gate refuses the client, and net.ErrClosed if the stream is aborted. It returns errLeftQueue if the client closes its
-// side, unless mayHalfClose is set because the protocol allows a half-close after a request.
+// errRefusedByQueue if the gate refuses the client, and net.ErrClosed if the stream is aborted. It returns errLeftQueue if the client
+// closes its side, unless mayHalfClose is set because the protocol allows a half-close after a request.
 func (p *pacer) wait(stream *relay.Conn, from netip.Addr, mayHalfClose bool) error {
 	p.mu.Lock()
 	if p.gate.Pass(time.Now()) {
@@ -92,7 +92,7 @@ func (p *pacer) outcome(e *admit.Entry[*relay.Conn]) (done bool, err error) {
 	case admit.Admitted:
 		return true, nil
 	}
-	return true, errTooMany
+	return true, errRefusedByQueue
 }
 
 func (p *pacer) cancel(e *admit.Entry[*relay.Conn]) {
@@ -144,10 +144,10 @@ func (p *pacer) admitWaiting() {
 	}
 }
 
-// queueRefusal returns the refusal for an error of [pacer.wait] or [connectionLimit.await]. why is the reason to give for errTooMany.
+// queueRefusal returns the refusal for an error of [pacer.wait] or [connectionLimit.await]. why is the reason for errRefusedByQueue.
 func queueRefusal(err error, why string) *refusal {
 	switch {
-	case err == errTooMany:
+	case err == errRefusedByQueue:
 		return &refusal{reason: why, status: 503}
 	case err == errLeftQueue, errors.Is(err, net.ErrClosed):
 		return &refusal{reason: reason.ClientGone, status: 400, err: err}

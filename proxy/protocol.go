@@ -21,8 +21,8 @@ const (
 	HTTP Protocol = "http"
 	// Auto detects the protocol of each connection from its first bytes. It can detect all the protocols above except TCP.
 	Auto Protocol = "auto"
-	// WebSocket is used only to match routes. On an Auto listener, it stands for a WebSocket request that offers MQTT, while the request is
-	// treated as HTTP. The routes for HTTP apply to it, and so do the routes that refuse MQTTOverWebSocket, so that it cannot bypass them.
+	// WebSocket is used only to match routes. An Auto listener may proxy a WebSocket request that offers MQTT to a web application. Such a
+	// request matches the routes for HTTP, and also the routes that refuse MQTTOverWebSocket, so that it cannot bypass them.
 	WebSocket Protocol = "websocket"
 )
 
@@ -30,14 +30,14 @@ const (
 // half-close, so this time only lets bytes that are on their way arrive.
 const mqttLinger = 5 * time.Second
 
-// protocolProperties describes a [Protocol]. Code outside the [handler] tests these properties instead of comparing names, so that a new
-// protocol needs only its handler and an entry in protocols.
+// protocolProperties describes a [Protocol]. Shared code tests these properties instead of comparing names, so that a new protocol needs
+// only its [handler] and an entry in protocols.
 type protocolProperties struct {
 	name               Protocol
 	framing            framing // How the client frames MQTT packets, or nil if the protocol carries no MQTT.
 	unwrapsWebSocket   bool    // mqedge terminates the WebSocket, and the endpoint gets plain MQTT.
 	mayHaveHTTPHeaders bool    // So a load balancer can send the client's address, for example in X-Forwarded-For.
-	explainsLimits     bool    // A client that exceeds a limit is told so, in a response to its first message.
+	canReportLimit     bool    // A client that exceeds a limit is told so, in a response to its first message.
 	isRawTCP           bool    // mqedge does not parse the stream. The server may speak first, and the client may half-close.
 	isHTTP             bool
 	isGRPC             bool // The calls may be EMQX's hooks, on which all logins depend.
@@ -46,13 +46,13 @@ type protocolProperties struct {
 // protocols are indexed by client.protocolIndex. [Auto] stands for a connection whose protocol is not known yet.
 var protocols = [...]protocolProperties{
 	{name: TCP, isRawTCP: true},
-	{name: MQTT, framing: plainFraming{}, explainsLimits: true},
-	{name: MQTTOverWebSocket, framing: webSocketFraming{}, mayHaveHTTPHeaders: true, explainsLimits: true},
-	{name: HTTP, mayHaveHTTPHeaders: true, explainsLimits: true, isHTTP: true},
+	{name: MQTT, framing: plainFraming{}, canReportLimit: true},
+	{name: MQTTOverWebSocket, framing: webSocketFraming{}, mayHaveHTTPHeaders: true, canReportLimit: true},
+	{name: HTTP, mayHaveHTTPHeaders: true, canReportLimit: true, isHTTP: true},
 	{name: GRPC, mayHaveHTTPHeaders: true, isGRPC: true},
-	{name: Auto, mayHaveHTTPHeaders: true, explainsLimits: true},
+	{name: Auto, mayHaveHTTPHeaders: true, canReportLimit: true},
 	terminatedWebSocket: {
-		name: MQTTOverWebSocket, framing: webSocketFraming{}, unwrapsWebSocket: true, mayHaveHTTPHeaders: true, explainsLimits: true,
+		name: MQTTOverWebSocket, framing: webSocketFraming{}, unwrapsWebSocket: true, mayHaveHTTPHeaders: true, canReportLimit: true,
 	},
 }
 

@@ -27,7 +27,7 @@ func (s *setup) readProxyHeader() error {
 	s.stream.slowClientTimer.begin()
 	h, rest, err := proxyheader.Read(s.stream.tcp)
 	s.stream.slowClientTimer.end()
-	s.stream.slowClientTimer.headerSize = s.stream.tcp.Received() - len(rest) // These bytes are not the client's.
+	s.stream.slowClientTimer.headerSize = s.stream.tcp.Received() - len(rest) // So that a silent client still counts as silent.
 	s.stream.tcp.Unread(rest)
 	switch {
 	case dial.IsTimeout(err):
@@ -39,25 +39,26 @@ func (s *setup) readProxyHeader() error {
 	case !h.Source.IsValid(): // The header names no client, so the peer is the client.
 		return nil
 	}
-	s.peer.UseHeader(h, s.settings.TLS != nil)
+	listenerTerminatesTLS := s.settings.TLS != nil
+	s.peer.UseHeader(h, listenerTerminatesTLS)
 	s.keepDestination(h.Destination)
-	x := s.client.editExtra()
-	x.proxyHeaderAddr = h.Source
+	extra := s.client.editExtra()
+	extra.proxyHeaderAddr = h.Source
 	if s.peer.Offloaded() { // The load balancer has terminated TLS, and describes it in the header.
 		s.client.tlsVersion = tlsVersionNamed(h.TLS.Version)
-		x.reported = &reportedClient{commonName: h.TLS.CommonName, serverName: h.TLS.ServerName}
+		extra.reported = &reportedClient{commonName: h.TLS.CommonName, serverName: h.TLS.ServerName}
 	}
-	s.copyToConn()
+	s.exposeConnState()
 	return nil
 }
 
-// refuseUntrustedProxyHeader keeps an untrusted peer's PROXY header from reaching an endpoint. The parsers of TLS and CONNECT reject such a
-// header anyway. For other protocols, it waits for the client's first bytes and peeks at them. So a protocol in which the server speaks
-// first does not work for an untrusted peer.
+// refuseUntrustedProxyHeader keeps an untrusted peer's PROXY header from reaching an endpoint, if proxy_protocol.trust is set. The
+// parsers of TLS and CONNECT reject such a header anyway. For other protocols, it waits to peek at the client's first bytes. So a protocol
+// in which the server speaks first does not work for an untrusted peer.
 func (s *setup) refuseUntrustedProxyHeader() error {
 	settings, p := s.settings, s.client.protocol()
-	beginsWithConnect := p.mqtt() && !p.mayHaveHTTPHeaders
-	if settings.Trust == nil || s.expectsProxyHeader() || settings.TLS != nil || beginsWithConnect {
+	mqttWithoutWebSocket := p.mqtt() && !p.mayHaveHTTPHeaders
+	if settings.Trust == nil || s.expectsProxyHeader() || settings.TLS != nil || mqttWithoutWebSocket {
 		return nil
 	}
 	timeout, timeoutReason := settings.ConnectTimeout, reason.ConnectTimeout

@@ -18,7 +18,8 @@ func (s *setup) connectToEndpoint() (reach.Response, error) {
 	l.Header = l.Dialer.AppendHeader(s.stream.scratch[:0], &s.decision.Client)
 	e, response, err := l.Run()
 	s.upstream = e.Conn
-	s.endpoint = linkTo(&e, l.Failed())
+	failedAttempts := l.Failed()
+	s.endpoint = linkTo(&e, failedAttempts)
 	s.keepUpstreamTimes(&response)
 	if err == nil {
 		return response, nil

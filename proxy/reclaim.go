@@ -10,15 +10,15 @@ import (
 )
 
 // This file keeps a flood of clients that send nothing from filling a listener's limits and locking real devices out. A connection holds a
-// slot in each limit that applies to it, such as MaxHalfOpen. A client is "awaited" while mqedge waits for its part of a handshake or
-// login. It becomes "slow" after silentAfter if it has sent nothing, and otherwise after slowAfter.
+// slot in each limit that applies to it, such as MaxConnections (listenerLimit). A client is "awaited" while mqedge waits for its part of
+// a handshake or login. It becomes "slow" after silentAfter if it has sent nothing, and otherwise after slowAfter.
 
 const (
 	// sweepInterval is the minimum time between two calls of [reclaimer.sweep].
 	sweepInterval = 100 * time.Millisecond
-	// While memory or open files are exhausted, a sweep closes up to minClosed + awaited/closedDivisor slow clients. It does not close
+	// While memory or open files are exhausted, a sweep closes up to 4 slow clients, plus one per 8 awaited clients. It does not close
 	// them all at once, because the next sweep may find that this was enough.
-	minClosed, closedDivisor = 4, 8
+	closeBase, closeOneIn = 4, 8
 )
 
 // reclaimer closes a listener's slow clients when other connections need their slots. While there is capacity, it leaves slow clients
@@ -26,15 +26,14 @@ const (
 //
 // A new connection that finds a limit full calls [reclaimer.reclaim]. For connections that already wait, a timer calls [reclaimer.sweep].
 type reclaimer struct {
-	maxAwaited atomic.Int64 // From [Settings].SlowClients; see excessClients.
+	maxAwaited atomic.Int64 // [Settings].SlowClients: with more awaited clients, slow ones are closed.
 	connLimit  *connectionLimit
 	budget     *budget.Budget
 
 	mu      sync.Mutex
 	awaited awaitedList
 	ranking slowRanking // The order in which slow clients are closed.
-	// timer calls sweep. It becomes nil when a sweep finds no awaited client. Such a sweep closes nothing, so the listener need not wait
-	// for the timer when it stops.
+	// timer calls sweep. It becomes nil when a sweep finds no awaited client. A sweep after the listener has stopped is harmless.
 	timer *time.Timer
 }
 
@@ -99,10 +98,10 @@ func (r *reclaimer) reclaimUpTo(n int64, needed slotSet, now time.Time) {
 // excessClients returns how many slow clients should be closed to save memory and open files. A result of 0 or less means none.
 func (r *reclaimer) excessClients(awaited int64) int64 {
 	switch limit := r.maxAwaited.Load(); {
-	case limit == 0:
+	case limit == 0: // Turned off.
 		return 0
 	case r.budget.Exhausted():
-		return minClosed + awaited/closedDivisor
+		return closeBase + awaited/closeOneIn
 	default:
 		return awaited - limit
 	}
@@ -110,7 +109,7 @@ func (r *reclaimer) excessClients(awaited int64) int64 {
 
 // scheduleSweep sets the timer to the earliest time at which a client can be slow. Nearly all setups end before then, so the timer rarely
 // wakes a thread.
-func (r *reclaimer) scheduleSweep(previous time.Time) {
+func (r *reclaimer) scheduleSweep(lastSweepStart time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.awaited.oldest == nil {
@@ -118,5 +117,5 @@ func (r *reclaimer) scheduleSweep(previous time.Time) {
 		return
 	}
 	untilSilent := silentAfter - time.Since(r.awaited.oldest.since)
-	r.timer.Reset(max(untilSilent, sweepInterval-time.Since(previous)))
+	r.timer.Reset(max(untilSilent, sweepInterval-time.Since(lastSweepStart)))
 }

@@ -26,7 +26,7 @@ const (
 // readBeforeRefusing reads the client's first message, such as CONNECT, if err says that the client is over a connection limit. The client
 // can then be refused with a proper response instead of a close.
 func (s *setup) readBeforeRefusing(err error) {
-	if r, ok := errors.AsType[*refusal](err); !ok || !r.tellClient || !s.client.protocol().explainsLimits {
+	if r, ok := errors.AsType[*refusal](err); !ok || !r.tellClient || !s.client.protocol().canReportLimit {
 		return
 	}
 	defer s.listener.numRefusing.Add(-1)
@@ -68,7 +68,7 @@ func (s *setup) sendRefusal(answer []byte) {
 // refuse closes, counts and logs a connection whose [setup] has failed with err. The client is told why, if its protocol can do that.
 func (s *setup) refuse(err error) {
 	s.releaseEndpoint()
-	closeReason, aborted := s.pending.requestedClose()
+	closeReason, aborted := s.pending.requestedClose() // By another goroutine; aborted means no response is possible.
 	r := &refusal{reason: reason.ClientGone, status: 400, err: err}
 	errors.As(err, &r)
 	if errors.Is(r.err, budget.ErrUsedUp) { // Any step's read can fail with this error.
@@ -77,7 +77,7 @@ func (s *setup) refuse(err error) {
 	if closeReason != "" { // mqedge has closed the connection, and err is only a consequence.
 		r = &refusal{reason: closeReason, status: 503}
 	}
-	s.guarded(func() {
+	s.runCatchingPanic(func() {
 		if !aborted {
 			s.sendRefusal(s.handler.refusalResponse(s, r))
 		}
@@ -85,8 +85,8 @@ func (s *setup) refuse(err error) {
 	})
 	s.stream.tcp.Close()
 	l := s.listener
-	if s.stream.tcp.Admission() == budget.OnlyToAnswer {
-		l.relay.Budget().Answered() // A shortage admits few such connections at a time.
+	if s.stream.tcp.Admission() == budget.OnlyToAnswer { // Accepted despite exhausted memory or files.
+		l.relay.Budget().Answered() // Lets the next such connection in.
 	}
 	s.releaseSlots(halfOpenLimit) // finishRefused releases the other slots.
 	text := r.Error()
@@ -104,16 +104,16 @@ func (s *setup) refuse(err error) {
 		l.countDeclinedCode(d.Level, d.Code)
 	}
 	l.log.Debug("refused", "client", s.client.realAddr(), "peer", s.client.peer(), "reason", r.reason, "error", r.err)
-	s.copyToConn()
+	s.exposeConnState()
 	record := accesslog.Record{Status: r.status, Reason: r.reason}
-	if !s.guarded(func() { record.Error = s.recordRefusal(r) }) { // After a panic, record the refusal without an explanation.
-		s.guarded(func() { l.refusedHistory.Add(s.client.refusedEntry(l.name, r.reason, refused.Explanation{What: text})) })
+	if !s.runCatchingPanic(func() { record.Error = s.recordRefusal(r) }) { // After a panic, omit the explanation.
+		s.runCatchingPanic(func() { l.refusedHistory.Add(s.client.refusedEntry(l.name, r.reason, refused.Explanation{What: text})) })
 	}
 	s.conn.finishRefused(record)
 }
 
-// reportRefusedArrival reports a refusal to [Settings].Arrived, which tracks whether evicted clients manage to reconnect. A client that has
-// no route yet is attributed to the listener's default upstream.
+// reportRefusedArrival reports a refusal to [Settings].Arrived, which tracks whether clients closed by a drain come back. A client that
+// has no route yet is attributed to the listener's default upstream, s.settings.Route.
 func (s *setup) reportRefusedArrival(why string) {
 	if why == reason.Blocked { // A blocked client is not expected to reconnect.
 		return
@@ -129,16 +129,16 @@ func (s *setup) recordRefusal(r *refusal) string {
 	if r.reason == reason.HealthCheck || r.reason == reason.Challenge && r.err == nil {
 		return ""
 	}
-	f := s.facts(r)
-	x := s.explain(r, f)
-	s.recordRefusedLogin(r, x, f)
-	e := s.client.refusedEntry(s.listener.name, r.reason, x, s.endpoint.earlier()...)
-	e.CommonName = cmp.Or(r.commonName, e.CommonName)
+	facts := s.facts(r)
+	explanation := s.explain(r, facts)
+	s.recordRefusedLogin(r, explanation, facts)
+	entry := s.client.refusedEntry(s.listener.name, r.reason, explanation, s.endpoint.earlier()...)
+	entry.CommonName = cmp.Or(r.commonName, entry.CommonName)
 	if to := s.decision.Upstream(); to != nil {
-		e.Upstream = to.Name
+		entry.Upstream = to.Name
 	}
-	s.listener.refusedHistory.Add(e)
-	return x.String()
+	s.listener.refusedHistory.Add(entry)
+	return explanation.String()
 }
 
 func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
@@ -160,8 +160,8 @@ func (s *setup) facts(r *refusal) refused.Facts {
 	f.Progress = s.progress(r)
 	if t != nil {
 		f.TLSVersion = t.version
-		mayHaveRejectedCert := !t.complete() || f.Progress == refused.AfterHandshake
-		if store := s.settings.Certificates; store != nil && mayHaveRejectedCert { // Check the listener's own certificate.
+		clientMayRejectServerCert := !t.complete() || f.Progress == refused.AfterHandshake
+		if store := s.settings.Certificates; store != nil && clientMayRejectServerCert { // Check the listener's own certificate.
 			f.Invalid, f.LacksName = store.Invalid(t.serverName, time.Now()), store.LacksName(t.serverName)
 		}
 		if failed, ok := errors.AsType[*relay.HandshakeError](r.err); ok {
@@ -182,7 +182,7 @@ func (s *setup) progress(r *refusal) refused.Progress {
 		return refused.SentConnect
 	case beganHandshake && !t.complete():
 		return refused.InHandshake
-	case s.stream.bytesIn > 0 && (s.settings.TLS == nil || t != nil):
+	case s.stream.bytesIn > 0 && (s.settings.TLS == nil || t != nil): // Bytes after any required handshake.
 		return refused.InFirstPacket
 	case beganHandshake && !s.upgradedFromHTTP:
 		return refused.AfterHandshake

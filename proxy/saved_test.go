@@ -32,7 +32,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 	lease := pool.AdoptConnection("10.0.0.9:1883", "", "")
 	defer lease.Done(balancer.Served)
 	c := &conn{
-		listener: l, id: 7, acceptOffset: -time.Hour, moveObstacle: takeover.TopicAliases, routedByShare: true, setupFromClient: 10, setupToClient: 11,
+		listener: l, id: 7, acceptOffset: -time.Hour, moveObstacle: takeover.TopicAliases, matchedPercentRoute: true, setupBytesIn: 10, setupBytesOut: 11,
 		client: client{
 			connect: packConnect(mqtt.Connect{Level: 5, CleanStart: true, SessionExpiry: 60, KeepAlive: 60, ClientID: "\xff", Username: "ann"}),
 			extra: &clientExtra{
@@ -84,7 +84,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 		t.Errorf("it is %v older or younger", d)
 	}
 	of := func(c *conn) [5]any {
-		return [5]any{c.id, c.moveObstacle, c.routedByShare, c.setupFromClient, c.setupToClient}
+		return [5]any{c.id, c.moveObstacle, c.matchedPercentRoute, c.setupBytesIn, c.setupBytesOut}
 	}
 	if of(got) != of(c) {
 		t.Errorf("got %v, want %v", of(got), of(c))
@@ -99,7 +99,7 @@ func TestAdoptedConnectionsShareWhatIsKnownOfTheirTLS(t *testing.T) {
 	var extras [2]*clientExtra
 	for i := range extras {
 		m := SavedConn{Protocol: MQTT, TLS: &SavedTLS{Version: 0x304, Cipher: 0x1301, ServerName: "edge.test"}}
-		extras[i] = m.client(&l.sharedTLS).extra
+		extras[i] = m.restoreClient(&l.sharedTLS).extra
 	}
 	if extras[0] != extras[1] {
 		t.Error("each takes memory of its own")
@@ -131,7 +131,7 @@ func TestASessionFromAnOlderVersionIsPersistentIfItMayBe(t *testing.T) {
 		{ClientID: "d", Level: 5, Transient: true}:  false,
 	} {
 		m := SavedConn{Protocol: MQTT, Connect: &saved}
-		if c := m.client(&l.sharedTLS); c.isPersistent() != want {
+		if c := m.restoreClient(&l.sharedTLS); c.isPersistent() != want {
 			t.Errorf("%+v: persistent is %v", saved, !want)
 		}
 	}

@@ -15,7 +15,7 @@ func (s *Settings) explainMissingSNI(c *client, peer *access.Peer, r *access.Req
 	if !s.LacksServerName(peer, r) {
 		return nil
 	}
-	terminatedByBalancer := peer.Offloaded() || s.Forwards(peer)
+	terminatedByBalancer := peer.Offloaded() || s.Forwards(peer) // By its PROXY header, or by trust_forwarded.
 	switch {
 	case terminatedByBalancer:
 		return refused.NameNotForwarded
@@ -23,20 +23,20 @@ func (s *Settings) explainMissingSNI(c *client, peer *access.Peer, r *access.Req
 		return refused.NameNotSent
 	case c.extra.proxyHeaderAddr.IsValid(): // The load balancer may have terminated TLS without saying so in its PROXY header.
 		return refused.NameNotForwarded
-	case s.TLS != nil || s.Routes.PassedThrough:
+	case s.TLS != nil || s.Routes.PassedThrough: // TLS termination or passthrough, but the client has no TLS.
 		return refused.NameWithoutTLS
 	}
 	return nil // This listener does not look for a name, so sending one would not help.
 }
 
 // intendedRequest describes r for explainMissingSNI. A listener that detects the protocol ([Auto]) treats MQTT over WebSocket and gRPC as
-// plain HTTP if no route takes them. The result names the protocol that the client meant to use instead.
+// plain HTTP if no route takes them. The result names the client's real protocol.
 func (s *Settings) intendedRequest(r *http.Request) *access.Request {
 	isCall := r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 	switch {
 	case s.offerOf(r) == ws.OffersMQTT:
 		request := requestOf(MQTTOverWebSocket, r)
-		request.BeforeConnect = true
+		request.BeforeConnect = true // No client id is known.
 		return request
 	case s.Protocol == Auto && isCall:
 		return requestOf(GRPC, r)

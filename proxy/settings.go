@@ -29,7 +29,7 @@ const brokerMultiplier = 1.5
 // Upstream picks endpoints.
 type Upstream = balancer.Picker
 
-// Calls is an upstream for gRPC. It takes whole connections, and balances the calls on them.
+// Calls is the handler of a gRPC upstream. It takes whole connections, and balances the calls on them.
 type Calls interface {
 	// Add takes ownership of client, unless it returns an error. It asks the gate whether to admit each call, adds the transferred bytes to
 	// the counters, and calls done once when the connection is closed. It must not block.
@@ -38,8 +38,7 @@ type Calls interface {
 	Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error)
 }
 
-// Route names an upstream, and says how clients reach it. The upstream is in Calls for gRPC, in Requests for HTTP, and in Upstream for MQTT
-// and TCP. With protocol Auto, only one of the three is set.
+// Route names an upstream, and says how clients reach it. With protocol Auto, only one of Calls, Requests and Upstream is set.
 type Route struct {
 	Name           string             // the upstream's name
 	Calls          Calls              // for GRPC, which uses no other field
@@ -48,7 +47,7 @@ type Route struct {
 	Dialer         dial.Dialer        // how the endpoints of Upstream are reached
 	WebSocketPort  int                // with Auto: the endpoints' port for MQTTOverWebSocket; 0 = the port in their address
 	ConnackTimeout time.Duration      // for the response to CONNECT; it also limits how long further endpoints are tried
-	MaxConnackWait time.Duration      // the longer limit for that response if no faster endpoint can be tried; not in live moves
+	MaxConnackWait time.Duration      // how far a new client's wait may be extended, for example if all endpoints are slow
 	Tries          int                // the maximum number of endpoints to try for one connection; 0 = all
 	HashKey        string             // what the pool hashes on: client_id, username, source_ip, source_net or sni; "" = no hashing
 	MoveLive       bool               // turns live moves on: MQTT clients can change their endpoint while they stay connected
@@ -58,8 +57,8 @@ type Route struct {
 func (r *Route) servesHTTP() bool      { return r != nil && r.Requests != nil }
 func (r *Route) servesMQTTOrTCP() bool { return r != nil && r.Upstream != nil }
 
-// login prepares the search for a client's endpoint. The caller adds the timeouts, CONNECT and any WebSocket request.
-func (r *Route) login(c *client) reach.Login {
+// newLogin returns the parameters for connecting a client to an endpoint. The caller adds the timeouts, CONNECT and any WebSocket request.
+func (r *Route) newLogin(c *client) reach.Login {
 	return reach.Login{
 		Upstream: r.Upstream, Search: balancer.Search{Key: c.hashKey(r.HashKey), Tries: r.Tries}, Dialer: &r.Dialer,
 		From: c.realAddr(), WebSocketPort: r.WebSocketPort, ClientKey: c.idHash(),
@@ -80,7 +79,7 @@ type (
 // HTTP request and gRPC call is checked against the latest Policy.
 type Settings struct {
 	Protocol Protocol
-	Policy
+	Policy   // Its Route field is the default upstream.
 
 	TCP              relay.TCP      // for connections from clients; applied by [Socket.Assign]
 	CallerTCP        relay.TCP      // for connections from gRPC clients, such as EMQX; replaces TCP
@@ -118,14 +117,14 @@ type Settings struct {
 	MaxWait             time.Duration // how long each of them waits
 	MaxConnectionsPerIP int           // 0 = no limit
 	MaxHalfOpen         int           // how many connections may be in their handshake or login; 0 = no limit
-	// SlowClients is how many new connections may wait for bytes from their clients. Slow clients are closed while more are waiting,
-	// and while memory or open files are short. With 0, they are closed only to make room in one of the limits above.
+	// SlowClients limits the new connections that wait for bytes from their clients. Slow ones are closed above this limit, and while
+	// memory or open files are short. 0 turns both off. They are still closed to make room in the limits above.
 	SlowClients int
 
 	ConnectRate    admit.Limit // for new connections
 	FullHandshakes admit.Limit // for full TLS handshakes
 
-	// Arrived is called when an endpoint has accepted an MQTT client or a TCP connection, when the upstream has refused one, and for each
+	// Arrived lets drains see whether clients reconnect. It is called for accepted MQTT and TCP clients, for most refusals, and for each
 	// connection that is adopted from the previous process. It runs in the event loop and must not block. It may be nil.
 	Arrived func(served.Arrival)
 	// Reconnects records the MQTT connections that end. All listeners of a process share it. It may be nil.
@@ -154,12 +153,12 @@ func (s *Settings) routeTo(upstream string) *Route {
 // keepalive is left to EMQX, which can lengthen it without sending a packet. The result is then only a last resort of at least IdleTimeout.
 func (s *Settings) keepAliveTimeout(keepAlive uint16) time.Duration {
 	if s.KeepAliveMultiplier != 0 {
-		return keepAlives(keepAlive, s.KeepAliveMultiplier)
+		return scaledKeepAlive(keepAlive, s.KeepAliveMultiplier)
 	}
-	return max(keepAlives(keepAlive, brokerMultiplier), s.IdleTimeout)
+	return max(scaledKeepAlive(keepAlive, brokerMultiplier), s.IdleTimeout)
 }
 
-func keepAlives(seconds uint16, n float64) time.Duration {
+func scaledKeepAlive(seconds uint16, n float64) time.Duration {
 	return time.Duration(float64(seconds) * n * float64(time.Second))
 }
 
@@ -170,8 +169,8 @@ func (s *Settings) refusalFacts(client netip.Addr) refused.Facts {
 // grpcUpstreamFor returns the upstream that takes a peer's gRPC connection, or nil if no route leads to a gRPC upstream. forwarder says
 // that the peer is a trusted load balancer, whose calls may come from any client.
 //
-// perCall means that the route can differ from call to call. The upstream is then that of the last possible route, which is the most
-// general. It passes on the calls that are routed to other upstreams.
+// perCall means that the route can differ from call to call. Of the gRPC routes that can match, the last is the most general.
+// Its upstream takes the connection, and passes on the calls for other upstreams.
 func (s *Settings) grpcUpstreamFor(peer *access.Peer, forwarder bool) (upstream Calls, perCall bool) {
 	reachable := s.Reachable(peer, string(GRPC), forwarder)
 	for _, r := range reachable {

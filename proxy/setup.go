@@ -16,7 +16,7 @@ import (
 // setup holds the state of a client connection from its accept until it is served or refused. Start reading at [setup.steps].
 //
 // The steps are ordinary blocking code. On Linux, they run in a coroutine (iter.Pull), which an event loop resumes when a socket is
-// ready. Only the steps use these fields. Other code, such as the admin API, sees what [setup.copyToConn] has copied to the conn.
+// ready. Only the steps use these fields. Other code, such as the admin API, sees what [setup.exposeConnState] has copied to the conn.
 type setup struct {
 	listener *Listener
 	conn     *conn
@@ -35,15 +35,15 @@ type setup struct {
 	upstream net.Conn // The connection to the endpoint that has accepted the client, or nil before that.
 	session  served.Session
 
-	// copyToConn copies these fields to the conn.
-	client        client
-	endpoint      endpointLink
-	slotsHeld     limitSet        // The connection limits in which it holds a slot.
-	moveObstacle  takeover.Reason // What rules out a live move to another endpoint.
-	routedByShare bool            // The client meets the conditions of a route for a percentage of clients.
+	// exposeConnState copies these fields to the conn.
+	client              client
+	endpoint            endpointLink
+	slotsHeld           limitSet        // The connection limits in which it holds a slot.
+	moveObstacle        takeover.Reason // What rules out a live move to another endpoint.
+	matchedPercentRoute bool            // It matches a route that takes only N % of its matches.
 
-	reclaimed      slotSet        // The slots freed for this connection by closing a slow client.
-	handshakeRules handshakeRules // Kept apart from settings, which renewSettings may replace after the handshake.
+	reclaimedSlots slotSet        // Taken from a client that was too slow to log in; see reclaim.go.
+	handshakeRules handshakeRules // Kept apart from settings, which pickUpReload may replace after the handshake.
 
 	upgradedFromHTTP bool // The connection was admitted earlier, and has carried HTTP requests before this setup.
 	headerRead       bool // The PROXY header has been read, if the connection has one.
@@ -62,10 +62,10 @@ type handler interface {
 	refusalResponse(s *setup, r *refusal) []byte
 }
 
-// refusesSilently is embedded by handlers whose protocol has no way to tell a client why it is refused.
-type refusesSilently struct{}
+// noRefusalResponse is embedded by handlers whose protocol has no way to tell a client why it is refused.
+type noRefusalResponse struct{}
 
-func (refusesSilently) refusalResponse(*setup, *refusal) []byte { return nil }
+func (noRefusalResponse) refusalResponse(*setup, *refusal) []byte { return nil }
 
 // newSetup returns the setup of a new connection. Setups are reused to avoid heap fragmentation. Freed setups would leave gaps between the
 // connections' long-lived objects, and waste half of that memory.
@@ -88,7 +88,7 @@ func newSetup(a *arrival) *setup {
 // afterwards.
 func (s *setup) run() {
 	var err error
-	returned := s.guarded(func() { err = s.steps() })
+	returned := s.runCatchingPanic(func() { err = s.steps() })
 	switch {
 	case !returned:
 		s.endAfterPanic()
@@ -100,8 +100,8 @@ func (s *setup) run() {
 	pool.Put(s)
 }
 
-// guarded calls f, and reports whether it has returned without a panic.
-func (s *setup) guarded(f func()) bool {
+// runCatchingPanic calls f, and reports whether it has returned without a panic.
+func (s *setup) runCatchingPanic(f func()) bool {
 	return s.listener.relay.Guard().Run("the setup of a connection", f)
 }
 
@@ -116,11 +116,10 @@ func (s *setup) endAfterPanic() {
 	s.refuse(&refusal{reason: reason.InternalError, status: 500, err: panics.ErrRecovered})
 }
 
-// steps leads a connection of any protocol through its setup: admit the client, perform the TLS handshake, read the first message, and
-// serve the client. If steps returns an error, the caller refuses the connection.
+// steps leads a connection of any protocol through its setup. If steps returns an error, the caller refuses the connection.
 func (s *setup) steps() error {
 	s.keepLocalAddr()
-	if s.stream.tcp.Admission() == budget.OnlyToAnswer { // Memory or open files are exhausted.
+	if s.stream.tcp.Admission() == budget.OnlyToAnswer { // Memory or files are exhausted: accepted only for a refusal.
 		return s.answerShortage()
 	}
 	if err := s.admit(); err != nil {
@@ -136,10 +135,10 @@ func (s *setup) steps() error {
 	if err := s.handler.read(s); err != nil { // With Auto, this detects the protocol and changes the handler.
 		return err
 	}
-	if !s.conn.markFirstMessage() {
+	if !s.conn.markFirstMessage() { // A shutdown has limited the listener to gRPC.
 		return &refusal{reason: reason.Shutdown, status: 503}
 	}
-	if err := s.protectHookReserve(); err != nil {
+	if err := s.protectHookReserve(); err != nil { // Some memory and files are reserved for EMQX's gRPC hooks.
 		return err
 	}
 	return s.handler.serve(s)
@@ -147,14 +146,14 @@ func (s *setup) steps() error {
 
 func (s *setup) closeRequested() bool { return s.pending.Canceled() }
 
-// copyToConn makes what the setup has learned so far visible to other goroutines. It must not be called once the connection is served.
-func (s *setup) copyToConn() {
+// exposeConnState makes what the setup has learned so far visible to other goroutines. It must not be called once the connection is served.
+func (s *setup) exposeConnState() {
 	c := s.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.client, c.endpoint, c.moveObstacle, c.routedByShare = s.client, s.endpoint, s.moveObstacle, s.routedByShare
+	c.client, c.endpoint, c.moveObstacle, c.matchedPercentRoute = s.client, s.endpoint, s.moveObstacle, s.matchedPercentRoute
 	c.slotsHeld = s.slotsHeld &^ halfOpenLimit // The conn releases these slots when it ends. The slot of MaxHalfOpen is released earlier.
-	c.setupFromClient, c.setupToClient = s.stream.bytesIn, s.stream.bytesOut
+	c.setupBytesIn, c.setupBytesOut = s.stream.bytesIn, s.stream.bytesOut
 }
 
 func (s *setup) setProtocol(p Protocol) {
@@ -171,13 +170,13 @@ func (s *setup) setProtocol(p Protocol) {
 	default:
 		s.handler = tcpHandler{}
 	}
-	s.copyToConn()
+	s.exposeConnState()
 }
 
-// renewSettings switches to the listener's current settings, because a reload may have happened while the setup waited. The setup keeps its
+// pickUpReload switches to the listener's current settings, because a reload may have happened while the setup waited. The setup keeps its
 // settings if the reload has changed the protocol or turned TLS on or off, because the client has begun under the old settings. A client
 // that is read only to be refused also keeps its settings, which have shorter timeouts.
-func (s *setup) renewSettings() {
+func (s *setup) pickUpReload() {
 	current := s.listener.settings.Load()
 	if !s.refusing && current.Protocol == s.settings.Protocol && (current.TLS == nil) == (s.settings.TLS == nil) {
 		s.settings = current
@@ -187,7 +186,7 @@ func (s *setup) renewSettings() {
 // serve ends the setup by calling add, which takes ownership of the sockets.
 func (s *setup) serve(add func() (relay.Pair, error)) error {
 	s.releaseSlots(halfOpenLimit)
-	s.copyToConn()
+	s.exposeConnState()
 	s.recordRelayedLogin() // This comes before add, because the connection may end as soon as it is relayed.
 	err := s.conn.serve(s.pending, add)
 	if err != nil {
@@ -195,7 +194,7 @@ func (s *setup) serve(add func() (relay.Pair, error)) error {
 	}
 	// Do not count a client that the endpoint's CONNACK refuses, or a connection that was already counted as HTTP.
 	if err == nil && !s.client.connackRefused() && !s.upgradedFromHTTP {
-		s.listener.served.Add(1)
+		s.listener.servedTotal.Add(1)
 	}
 	return err
 }

@@ -11,26 +11,26 @@ import (
 
 // This file has the steps that package edge takes to end a process's connections, in a shutdown or after an upgrade.
 //
-// EMQX makes gRPC calls (hooks) through mqedge, and needs them until the last client is gone. So gRPC connections are closed last. The
-// exported names call a gRPC connection a "caller", and any other a "client". "Devices" are the clients that want to stay connected.
+// EMQX makes gRPC calls (hooks) through mqedge, and needs them until the last client is gone. So gRPC connections are closed last. In
+// exported names, "Calls" and "Callers" mean gRPC connections, and "Clients" all others.
 
 const pollInterval = 20 * time.Millisecond
 
 // Split returns the listeners that are only for gRPC, and the others.
 func Split(listeners []*Listener) (grpc, others []*Listener) {
-	return split(listeners, func(s *Settings) bool { return s.Protocol.properties().isGRPC })
+	return partitionListeners(listeners, func(s *Settings) bool { return s.Protocol.properties().isGRPC })
 }
 
 // KeepCalls makes the listeners that can serve gRPC refuse all other protocols from now on. It returns those listeners, and the others.
 func KeepCalls(listeners []*Listener) (grpc, others []*Listener) {
-	grpc, others = split(listeners, (*Settings).servesGRPC)
+	grpc, others = partitionListeners(listeners, (*Settings).servesGRPC)
 	for _, l := range grpc {
 		l.onlyGRPC.Store(true)
 	}
 	return grpc, others
 }
 
-func split(listeners []*Listener, match func(*Settings) bool) (matching, others []*Listener) {
+func partitionListeners(listeners []*Listener, match func(*Settings) bool) (matching, others []*Listener) {
 	for _, l := range listeners {
 		if match(l.settings.Load()) {
 			matching = append(matching, l)
@@ -60,7 +60,7 @@ func (c *conn) isNotGRPC() bool {
 
 func (c *conn) mayBeGRPC() bool { return !c.isNotGRPC() }
 
-// mayBeGRPCLocked counts a connection of unknown protocol only after [KeepCalls].
+// mayBeGRPCLocked reports whether c is gRPC. After [KeepCalls], connections before their first message count as gRPC too.
 func (c *conn) mayBeGRPCLocked() bool {
 	undecided := c.phase < phaseFirstMessage && c.listener.onlyGRPC.Load() // It will turn out to be gRPC, or be refused.
 	return c.client.protocol().isGRPC || undecided
@@ -80,19 +80,19 @@ func Unserved(listeners []*Listener) (n int) {
 	return n
 }
 
-// SpareResponses gives HTTP responses without a Content-Length a grace period until the given time, however quickly the shutdown closes
-// other clients. Event streams do not get it.
+// SpareResponses lets endless responses (HTTP without a Content-Length) run until the given time in a shutdown. Event streams still end
+// at once, because their clients ask again.
 func SpareResponses(listeners []*Listener, until time.Time) {
 	for _, l := range listeners {
 		l.responseGraceEnd.Store(&until)
 	}
 }
 
-// FinishDrain ends the gradual drain of a shutdown. It gracefully closes the remaining clients and HTTP responses without a Content-Length,
-// with the minimum grace periods. Clients that are still being set up are closed at once, without a CONNACK. It does not wait.
+// FinishDrain ends the gradual drain of a shutdown. It gracefully closes the remaining clients and endless responses, with the minimum
+// grace periods. Clients that are still being set up are closed at once, without a CONNACK. It does not wait.
 func FinishDrain(listeners []*Listener) {
 	for c := range connsOf(listeners, (*conn).isNotGRPC) {
-		c.closeOrAbortSetup(reason.Shutdown, noExtraWait)
+		c.closeGracefullyOrAbortSetup(reason.Shutdown, noExtraWait)
 		for _, response := range c.endlessResponses() {
 			response.Close(reason.Shutdown, noExtraWait)
 		}
@@ -116,8 +116,8 @@ func HasDevices(listeners []*Listener) bool { return !isEmpty(connsOf(listeners,
 func (c *conn) isDevice() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if httpConn, isHTTP := c.pair.(*requests); isHTTP {
-		return httpConn.Upgrade() != nil // It was upgraded, for example to WebSocket.
+	if h, isHTTP := c.pair.(*httpConn); isHTTP {
+		return h.Upgrade() != nil // It was upgraded, for example to WebSocket.
 	}
 	p := c.client.protocol()
 	return p.mqtt() || p.isRawTCP
@@ -144,7 +144,7 @@ func DrainCalls(ctx context.Context, listeners []*Listener) {
 		waiting := false
 		for c := range connsOf(listeners, (*conn).mayBeGRPC) {
 			if c.isServed() {
-				c.closeOrAbortSetup(reason.Shutdown, noExtraWait)
+				c.closeGracefullyOrAbortSetup(reason.Shutdown, noExtraWait)
 			} else {
 				waiting = true
 			}
@@ -152,7 +152,7 @@ func DrainCalls(ctx context.Context, listeners []*Listener) {
 		return !waiting
 	})
 	for c := range connsOf(listeners, (*conn).mayBeGRPC) {
-		c.closeOrAbortSetup(reason.Shutdown, noExtraWait)
+		c.closeGracefullyOrAbortSetup(reason.Shutdown, noExtraWait)
 	}
 }
 

@@ -30,15 +30,15 @@ func (c *awaitedClient) isSlow(now time.Time) bool {
 	return c.isSilent(now) || now.Sub(c.since) >= slowAfter
 }
 
-// slowRanking is a snapshot of the slow clients, in the order in which they are closed. Closing a client helps only in the limits that
-// count it. So there is a queue for each limit (for each address in the per-IP limit), and one with all slow clients.
+// slowRanking is a snapshot of the slow clients, in the order in which they are closed. Closing a client frees only the slots that it
+// holds. So there is a queue for each limit (for each address in the per-IP limit), and one with all slow clients.
 type slowRanking struct {
 	made   time.Time
 	queues map[slotSet][]*candidate
 }
 
-// candidate is an entry of a slowRanking. Its client becomes nil when the step ends. A ranking cannot point to the client directly,
-// because an awaitedClient is part of a pooled [setup], and is reused for other connections.
+// candidate is an entry of a slowRanking. [awaitedList.remove] sets its client to nil when the step ends. A ranking cannot point to the
+// client directly, because an awaitedClient (the timer of a step) is reused for other connections.
 type candidate struct{ client *awaitedClient }
 
 // rankSlowClients ranks the slow clients of an [awaitedList]. Silent clients come first, because one that has sent something is more likely
@@ -58,7 +58,9 @@ func rankSlowClients(oldest *awaitedClient, now time.Time) slowRanking {
 		if c.candidate == nil {
 			c.candidate = &candidate{c}
 		}
-		for _, slot := range []slotSet{noParticularSlot, {limits: listenerLimit}, {limits: halfOpenLimit}, {perIPLimit, c.heldSlots.address}} {
+		perIPSlot := slotSet{limits: perIPLimit, address: c.heldSlots.address}
+		// Every client holds noParticularSlot.
+		for _, slot := range []slotSet{noParticularSlot, {limits: listenerLimit}, {limits: halfOpenLimit}, perIPSlot} {
 			if c.heldSlots.contains(slot) {
 				r.queues[slot] = append(r.queues[slot], c.candidate)
 			}

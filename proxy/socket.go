@@ -138,8 +138,7 @@ func (s *Socket) Assign(l *Listener) {
 	}
 }
 
-// Expect declares who connects to the socket, such as EMQX's hooks or health checks. Some memory and open files are reserved for hooks, and
-// c decides how much of that reserve the socket's connections may use. By default they may use none.
+// Expect declares who connects to the socket, such as EMQX's hooks or health checks. See [relay.Acceptor.Expect].
 func (s *Socket) Expect(c budget.Clients) { s.acceptor.Expect(c) }
 
 // Pause stops accepting until [Socket.Resume]. Connections wait in the kernel's queue, from which the next process can accept them if it

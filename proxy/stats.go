@@ -35,7 +35,7 @@ type Stats struct {
 	Protocols    map[string]int    `json:"protocols"`        // the same by protocol
 	Routes       []RouteStats      `json:"routes,omitempty"` // in configuration order, with the default upstream last; nil without routes
 
-	// Declined counts the clients that an endpoint has refused (upstream_declined), by the lower-case name of the CONNACK code.
+	// Declined breaks down the refusals by endpoints (upstream_declined), by the lower-case name of the CONNACK code.
 	Declined map[string]uint64 `json:"declined,omitempty"`
 	// RefusedRequests counts, by reason, the HTTP requests that were not served and the gRPC calls that the listener refused.
 	RefusedRequests map[string]uint64 `json:"refused_requests,omitempty"`
@@ -51,7 +51,7 @@ func (s *Stats) LastRefusalDetail(why string) (detail string, found bool) {
 // withDetail formats a refusal for Stats.LastRefusal.
 func withDetail(why, detail string) string { return why + ": " + detail }
 
-// Stats returns the counters. Every client that an endpoint has refused counts as refused, unlike in the metrics.
+// Stats returns the counters, with all refusals by endpoints in Refused.
 func (l *Listener) Stats() Stats {
 	s := l.statsForMetrics()
 	if n := s.Closed[reason.UpstreamDeclined]; n > 0 {
@@ -61,8 +61,7 @@ func (l *Listener) Stats() Stats {
 	return s
 }
 
-// statsForMetrics counts a client that an endpoint has refused for a cause such as a wrong password as closed, so that it triggers no
-// alert; see [conn.countDeclined].
+// statsForMetrics is like Stats, but Closed has the endpoints' refusals for causes such as a wrong password. They then trigger no alert.
 func (l *Listener) statsForMetrics() Stats {
 	s := Stats{
 		Active:       l.conns.len(),
@@ -71,7 +70,7 @@ func (l *Listener) statsForMetrics() Stats {
 		WaitingFull:  l.handshakePacer.waiting(),
 		WaitingPlace: int(l.limiter.total.queueLength()),
 		Accepted:     l.accepted.Load(),
-		Served:       l.served.Load(),
+		Served:       l.servedTotal.Load(),
 		Adopted:      l.adopted.Load(),
 		HandedOver:   l.handedOver.Load(),
 		AcceptErrors: l.acceptErrors.Load(),
@@ -81,7 +80,7 @@ func (l *Listener) statsForMetrics() Stats {
 		BytesOut:     l.bytes.ToClient.Load(),
 		MessagesIn:   l.bytes.MessagesFromClient.Load(),
 		MessagesOut:  l.bytes.MessagesToClient.Load(),
-		Routes:       l.routed.stats(l.settings.Load().Routes),
+		Routes:       l.clientsByRoute.stats(l.settings.Load().Routes),
 		Requests:     make(map[string]uint64),
 
 		Declined: l.declined.snapshot(), RefusedRequests: l.failedRequests.snapshot(), ClosedEarly: l.closedEarly.Load(),
@@ -120,20 +119,20 @@ func (s *Stats) addServedCounts(servedByKind map[connKind]uint64) {
 	for _, name := range tlsVersions {
 		s.TLSVersions[name] = 0
 	}
-	for u, count := range servedByKind {
+	for kind, count := range servedByKind {
 		n := int(count)
-		s.TLSVersions[tlsVersions[u.tlsVersion]] += n
-		s.Protocols[string(u.protocol)] += n
+		s.TLSVersions[tlsVersions[kind.tlsVersion]] += n
+		s.Protocols[string(kind.protocol)] += n
 		for i := range s.Routes {
-			if r := &s.Routes[i]; u.upstream != "" && r.Upstream == u.upstream {
+			if r := &s.Routes[i]; kind.upstream != "" && r.Upstream == kind.upstream {
 				r.Connections += n
 			}
 		}
-		if u.cipher != 0 {
-			s.TLSCiphers[cipherName(u.cipher)] += n
+		if kind.cipher != 0 {
+			s.TLSCiphers[cipherName(kind.cipher)] += n
 		}
-		if u.mqttLevel != 0 {
-			s.MQTTVersions[(&mqtt.Connect{Level: u.mqttLevel}).Version()] += n
+		if kind.mqttLevel != 0 {
+			s.MQTTVersions[(&mqtt.Connect{Level: kind.mqttLevel}).Version()] += n
 		}
 	}
 }

@@ -15,8 +15,9 @@ import (
 // has only a few KiB.
 const maxClientHello = 64 << 10
 
-// tcpHandler serves listeners with protocol tcp, which relay the client's bytes without interpreting them.
-type tcpHandler struct{ refusesSilently }
+// tcpHandler serves listeners with protocol tcp, which relay the client's bytes without interpreting them. The HTTP-style status of a
+// refusal is for the access log.
+type tcpHandler struct{ noRefusalResponse }
 
 // read finds the server name (SNI) in the ClientHello, if the listener passes TLS through and its routes match on that name. Otherwise read
 // waits for nothing, because the client may expect the server to speak first. A client that does not begin with TLS has no server name.
@@ -42,7 +43,7 @@ func (tcpHandler) read(s *setup) error {
 		s.client.tlsVersion = unknownTLS // The endpoint performs the handshake, and so chooses the version.
 		s.peer.UseServerName(relay.ServerName(hello.Message))
 		s.keepHelloForLog(hello.Message)
-		s.copyToConn()
+		s.exposeConnState()
 	}
 	return nil
 }
@@ -51,7 +52,7 @@ func (tcpHandler) serve(s *setup) error {
 	if err := s.decide(&access.Request{}); err != nil {
 		return err
 	}
-	// ExpectMore sends any delayed TCP ACK now, such as for the end of a TLS handshake, because no response follows that could carry it.
+	// Flush any delayed TCP ACK, because no response follows that could carry it.
 	s.stream.tcp.ExpectMore()
 	if _, err := s.connectToEndpoint(); err != nil {
 		return err

@@ -302,7 +302,7 @@ func TestATerminatedClientIsHandedOverInTheMiddleOfFrames(t *testing.T) {
 	older := everything
 	older.Terminates = false
 	refused := NewHandover([]*Listener{first.Listener}, older)
-	if batch, staying := refused.Next(1), refused.Staying(); batch != nil || staying[staysTranslated] != 1 {
+	if batch, staying := refused.Next(1), refused.Staying(); batch != nil || staying[staysRewritten] != 1 {
 		t.Fatalf("an older version gets %d connections, and these stay: %v; want the connection to stay", len(batch), staying)
 	}
 	second := newProcess(t, l.settings, l.addrs...)

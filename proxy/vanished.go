@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// vanishedAfter is how long a connection may wait for a TCP ACK before the endpoint's host counts as gone. It is just under ten times
+	// vanishedAfter is how long a connection may wait for a TCP ACK before the endpoint's host counts as gone: just under ten times
 	// roundInterval. Detecting that the endpoint is down takes time too, so its clients are reset about a minute after the failure.
 	vanishedAfter = 38 * time.Second
 	// fastKeepAlive is the TCP keepalive time while an endpoint is down. Several probes fit into vanishedAfter. By default, sockets have a
@@ -47,7 +47,7 @@ func NewHostWatch(pool *balancer.Pool, listeners func() []*Listener) *HostWatch 
 }
 
 // Configure sets the TCP options of the upstream's connections, and must be called before Run. The watch acts only with
-// tcp.user_timeout: auto, which is what sets the duration t.ProbeFor. Otherwise the operator has chosen when to give up.
+// "tcp.user_timeout: auto", recognised by t.ProbeFor > 0. Otherwise the operator has chosen when to give up.
 func (w *HostWatch) Configure(t relay.TCP) { w.tcp.Store(&t) }
 
 // Run watches until ctx ends. It visits no connection while all endpoints are up.
@@ -72,7 +72,7 @@ func (w *HostWatch) check(ctx context.Context) {
 		down = w.pool.MayHaveVanished()
 	}
 	suspects, cleared := w.updateTrackers(down)
-	// Restore the usual keepalive schedule of the connections that are no longer suspect.
+	// ProbeEndpoints sets a keepalive schedule, and returns the ACK state. Here it restores the usual schedule.
 	w.inBatches(ctx, cleared, func(batch []*conn) { relay.ProbeEndpoints(pairsOf(batch), usual) })
 
 	frequent := usual
@@ -140,7 +140,7 @@ func (t *ackTracker) overdue(acks relay.Acks, now time.Time, limit time.Duration
 		*t = ackTracker{since: now, unanswered: acks.Unanswered}
 		return false
 	}
-	failed := t.retried && waited >= limit // Use the earlier rounds' value, so that the retry's ACK has had time to arrive.
+	failed := t.retried && waited >= limit // Read retried before updating it, so that the retry's ACK has a round to arrive.
 	t.retried = t.retried || acks.Unanswered != t.unanswered
 	return failed
 }

@@ -20,39 +20,39 @@ import (
 // request announces the close. Without the wait, a request that is already on its way would be lost. [EndIdle] does not wait.
 const nextRequestWait = 5 * time.Second
 
-// requests is a client's HTTP connection, which the server in package web serves. As a [web.Owner], it tells that server what to do with
+// httpConn is a client's HTTP connection, which the server in package web serves. As a [web.Owner], it tells that server what to do with
 // each request. As a [relay.Pair] and a [protocolState], it lets the listener close and inspect the connection like any other.
-type requests struct {
+type httpConn struct {
 	*web.Conn // The HTTP server's view.
 	peerInfo
-	conn            *conn          // The listener's view.
-	netConn         net.Conn       // The socket, outside the event loop.
-	redirect        bool           // The client sends plain HTTP to a TLS port.
-	halfOpen        bool           // The connection counts against halfOpenLimit until its first request.
-	slowClientTimer *awaitedClient // Lets the [reclaimer] close an HTTP/2 client that sends no request. Nil after Begun.
+	conn              *conn          // The listener's view.
+	netConn           net.Conn       // The socket, outside the event loop.
+	redirect          bool           // The client sends plain HTTP to a TLS port.
+	holdsHalfOpenSlot bool           // Until its first request, it counts towards MaxHalfOpen.
+	slowClientTimer   *awaitedClient // Lets the [reclaimer] close an HTTP/2 client that sends no request. Nil after Begun.
 }
 
 // Begun is called when the first request has arrived, or before Done if there was none.
-func (h *requests) Begun() { h.endHalfOpen() }
+func (h *httpConn) Begun() { h.endHalfOpen() }
 
-func (h *requests) endHalfOpen() {
+func (h *httpConn) endHalfOpen() {
 	if h.slowClientTimer != nil {
 		h.slowClientTimer.end()
 		h.slowClientTimer = nil
 	}
-	if h.halfOpen {
+	if h.holdsHalfOpenSlot {
 		h.conn.listener.limiter.release(slotSet{limits: halfOpenLimit})
 	}
 }
 
 // Decide tells the HTTP server whether to forward, redirect or refuse a request, or to give the connection back for MQTT over WebSocket.
-func (h *requests) Decide(r *http.Request) web.Action {
+func (h *httpConn) Decide(r *http.Request) web.Action {
 	s := h.conn.listener.settings.Load() // a reload applies to the next request
 	if !h.redirect && s.asksForMQTT(&h.peer, r) {
 		return web.Action{Take: h.continueWithMQTT} // Hijack the connection.
 	}
 	d, release, refused := h.conn.listener.decideRequest(s, &h.peerInfo, requestOf(s.protocolOf(r), r))
-	if why := h.reasonForNewHandshake(s, &d.Client, refused); why != "" {
+	if why := h.reasonForNewHandshake(s, &d.Client, refused); why != "" { // For example after the TLS settings have changed.
 		h.conn.closeGracefully(why, noExtraWait)
 	}
 	action := web.Action{Client: d.Client, Outgoing: d.Outgoing, Release: release}
@@ -70,14 +70,14 @@ func (h *requests) Decide(r *http.Request) web.Action {
 	default:
 		action.Upstream = d.Upstream().Requests
 	}
-	h.conn.listener.routed.add(d.Choice)
+	h.conn.listener.clientsByRoute.add(d.Choice)
 	return action
 }
 
-func (h *requests) Log(request accesslog.Record, err error) { h.conn.logRequest(request, err) }
+func (h *httpConn) Log(request accesslog.Record, err error) { h.conn.logRequest(request, err) }
 
 // Done writes no line to the access log, because each request has its own.
-func (h *requests) Done(res relay.Result) {
+func (h *httpConn) Done(res relay.Result) {
 	h.conn.listener.closed.add(string(res.Reason))
 	h.conn.countServed(-1)
 	h.conn.unregister()
@@ -85,21 +85,20 @@ func (h *requests) Done(res relay.Result) {
 }
 
 // CloseGracefully gives an idle connection time for another request.
-func (h *requests) CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration) {
+func (h *httpConn) CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration) {
 	h.Conn.CloseGracefully(why, final, max(maxWait, nextRequestWait))
 }
 
-func (h *requests) closeIfIdle(why string) { h.CloseWhenIdle(relay.Reason(why)) }
+func (h *httpConn) closeIfIdle(why string) { h.CloseWhenIdle(relay.Reason(why)) }
 
-func (h *requests) latestLease() (balancer.Lease, bool) { return h.Lease() }
+func (h *httpConn) latestLease() (balancer.Lease, bool) { return h.Lease() }
 
-func (h *requests) destination(s *Settings) (upstream string, routedByShare bool) {
-	upgradeRequest := h.Upgrade()
+func (h *httpConn) destination(s *Settings) (upstream string, matchedPercentRoute bool) {
+	upgradeRequest := h.Upgrade() // Only upgraded connections get here.
 	return h.upstreamFor(s, upgradeRequest), false
 }
 
-// endlessResponses returns the responses of unknown length, such as event streams.
-func (h *requests) endlessResponses() (all []served.Conn) {
+func (h *httpConn) endlessResponses() (all []served.Conn) {
 	for _, response := range h.Endless() {
 		all = append(all, &endlessResponse{httpConn: h, response: response})
 	}
@@ -108,17 +107,18 @@ func (h *requests) endlessResponses() (all []served.Conn) {
 
 // forwardedAddr returns the client address from a header of r, such as X-Forwarded-For, or the zero address. r may be nil. isForwarder says
 // whether the peer is trusted to send such headers.
-func (h *requests) forwardedAddr(r *http.Request) (address netip.Addr, isForwarder bool) {
+func (h *httpConn) forwardedAddr(r *http.Request) (address netip.Addr, isForwarder bool) {
 	s := h.conn.listener.settings.Load()
 	if isForwarder = s.Forwards(&h.peer); isForwarder && r != nil {
 		client, _ := s.Identify(&h.peer, requestOf(HTTP, r).Forwarded) // A refused client has an address too.
-		address = client.Named().Addr().WithZone("")
+		fromHeader := client.Named()
+		address = fromHeader.Addr().WithZone("")
 	}
 	return address, isForwarder
 }
 
 // upstreamFor returns the upstream that would get r under the settings s, or "" if none would. s may be nil.
-func (h *requests) upstreamFor(s *Settings, r *http.Request) string {
+func (h *httpConn) upstreamFor(s *Settings, r *http.Request) string {
 	if s == nil {
 		return ""
 	}
@@ -133,14 +133,14 @@ func (h *requests) upstreamFor(s *Settings, r *http.Request) string {
 //
 // The connection gets a new [setup] and a new conn, because many fields of a conn must not change once it is served. The new conn replaces
 // the previous one in the connection limits, and does not count as accepted again.
-func (h *requests) continueWithMQTT(unread []byte) (web.Successor, error) {
-	socket, tcp, err := relay.Dependent(h.netConn, unread) // Returns the socket to the event loop.
+func (h *httpConn) continueWithMQTT(unread []byte) (web.Successor, error) {
+	tlsOrTCP, tcp, err := relay.Dependent(h.netConn, unread) // Returns the socket to the event loop.
 	if err != nil {
 		return nil, err
 	}
 	previous := h.conn
 	s := newSetup(newArrival(previous.listener, tcp))
-	s.stream.conn, s.peer, s.upgradedFromHTTP = socket, h.peer, true
+	s.stream.conn, s.peer, s.upgradedFromHTTP = tlsOrTCP, h.peer, true
 	s.client, s.slotsHeld = previous.client, previous.slotsHeld
 	previous.slotsHeld = 0 // So that unregister does not release them.
 	s.setProtocol(MQTTOverWebSocket)
