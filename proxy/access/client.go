@@ -11,21 +11,22 @@ import (
 // Client is an identified client: its address and TLS details, which may be passed on to an endpoint. It is either the connection's [Peer]
 // itself, or a client behind that peer if the peer is a trusted load balancer. Only a [Policy] makes one.
 type Client struct {
-	peer         Peer
-	viaForwarder bool            // The peer is a load balancer in [Policy].TrustForwarded.
-	chain        forwarded.Chain // From that load balancer's X-Forwarded-For or Forwarded.
+	peer        Peer
+	viaBalancer bool            // The peer is a load balancer in [Policy].TrustForwarded.
+	chain       forwarded.Chain // From that load balancer's X-Forwarded-For or Forwarded.
 }
 
-// Addr returns the address that a trusted load balancer has named for the client, or else the peer's address.
+// Addr returns the client's address according to a trusted load balancer, or else the peer's address.
 func (c *Client) Addr() netip.AddrPort { return cmp.Or(c.Named(), c.peer.Addr()) }
 
-// Forwarded reports whether the request came from a load balancer that is trusted to name its clients.
-func (c *Client) Forwarded() bool { return c.viaForwarder }
+// Forwarded reports whether the request came through a load balancer in [Policy].TrustForwarded.
+func (c *Client) Forwarded() bool { return c.viaBalancer }
 
-// Named returns the client's address in a trusted load balancer's header fields, or the zero value.
+// Named returns the client's address from a trusted load balancer's X-Forwarded-For or Forwarded, or the zero value.
 func (c *Client) Named() netip.AddrPort { return c.chain.Client() }
 
-// CommonName returns the identity in the client's verified certificate, which is its common name by default, or "".
+// CommonName returns the field of the client's verified certificate that tls.identity selects, by default the common name. It is "" if
+// there is none, or if [Client.Forwarded] is true. With [Peer.Offloaded], the PROXY header supplies it.
 func (c *Client) CommonName() string { return c.peer.connInfo.TLS.CommonName }
 
 // ServerName returns the client's TLS server name (SNI), or "". It also works with TLS passthrough, and behind a load balancer.
@@ -53,7 +54,7 @@ func (c *Client) AppendProxyHeader(dst []byte, version byte) []byte {
 // ProxyHeader returns what a PROXY header says about the client.
 func (c *Client) ProxyHeader() proxyheader.Header {
 	p := c.peer
-	p.Detach()
+	p.Detach() // Fills in the destination address.
 	p.connInfo.Source = c.Addr()
 	return p.connInfo
 }
@@ -67,5 +68,5 @@ func (c *Client) ForwardedFor() string {
 	return string(c.peer.Addr().Addr().WithZone("").AppendTo(b))
 }
 
-// Passes reports whether a header field of the request may be forwarded to an endpoint unchanged.
-func (c *Client) Passes(field string) bool { return forwarded.Passes(field, c.viaForwarder) }
+// Passes reports whether a header field of the request may be sent to an endpoint unchanged.
+func (c *Client) Passes(field string) bool { return forwarded.Passes(field, c.viaBalancer) }

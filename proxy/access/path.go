@@ -34,9 +34,9 @@ var optionalSteps = [...]func(string) string{
 	mergeSlashes,         // nginx, Go
 }
 
-// interpretationsOf returns the usual interpretation of a request target's path: decoded, and without repeated slashes and dot segments.
+// interpretationsOf returns the normalised path of a request target: decoded, and without repeated slashes and dot segments.
 // all has the interpretations of every known server. It is nil for a plain path, which has nothing to normalise.
-func interpretationsOf(target string) (usual string, all []interpretation, err error) {
+func interpretationsOf(target string) (normalised string, all []interpretation, err error) {
 	raw, _, _ := strings.Cut(target, "?")
 	if !strings.ContainsAny(raw, `%\;#`) && !strings.Contains(raw, "//") && !strings.Contains(raw, "/.") {
 		return raw, nil, nil

@@ -24,8 +24,7 @@ var (
 // Policy has the access rules of a listener. It must not be changed once it is in use, although the list files behind its conditions may
 // change. U is the caller's type for an upstream.
 type Policy[U any] struct {
-	// Trust lists the peers that must send a PROXY header; a header from any other peer is refused. Nil means that no header is
-	// expected, and a TCP stream is then not checked for one.
+	// Trust lists the peers that must send a PROXY header. Unless it is nil, a header from any other peer is refused.
 	Trust []netip.Prefix
 	// TrustForwarded lists the load balancers whose requests name the client in X-Forwarded-For or Forwarded.
 	TrustForwarded []netip.Prefix
@@ -46,7 +45,7 @@ type Policy[U any] struct {
 
 	Headers []forwarded.Rule // for all requests, unless their route has a [Rewrite]
 
-	Route  U          // the upstream of all clients, if Routes is nil
+	Route  U          // the only upstream, if Routes is nil
 	Routes *Routes[U] // nil without routes
 }
 
@@ -73,11 +72,11 @@ type Decision[U any] struct {
 	Host, Path string     // as passed to the routes; "" if no route has a condition on them
 	Outgoing   Outgoing   // how to change the request before forwarding it
 	upstream   *U
-	usualIndex int // the index of the route for the normalised path; see [interpretation]
+	matchIndex int // into Routes.Choices: the route that matches the normalised path
 }
 
 // Precedes reports whether the route of d comes before the route of other. Both decisions must be from one policy, and have a route.
-func (d *Decision[U]) Precedes(other *Decision[U]) bool { return d.usualIndex < other.usualIndex }
+func (d *Decision[U]) Precedes(other *Decision[U]) bool { return d.matchIndex < other.matchIndex }
 
 // Upstream returns where the client goes. It is nil if the client is refused or redirected.
 func (d *Decision[U]) Upstream() *U { return d.upstream }
@@ -94,7 +93,7 @@ func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 	if err := p.checkIdentity(&d.Client, r); err != nil {
 		return d, err
 	}
-	if p.Bans(r.ClientID, r.Username, netip.Addr{}) {
+	if p.Bans(r.ClientID, r.Username, netip.Addr{}) { // Identify has checked the address.
 		return d, ErrBanned
 	}
 	if climbsAboveRoot(r.Target) {
@@ -111,11 +110,11 @@ func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 		return d, err
 	}
 	switch {
-	case d.Choice.Upstream != "":
+	case d.Choice.hasUpstream():
 		if err := p.rewrite(&d, r); err != nil {
 			return d, err
 		}
-		d.upstream = d.Choice.Route
+		d.upstream = d.Choice.Route // Despite its name, Route is the upstream.
 	case !d.Redirected():
 		return d, ErrNoRoute
 	}
@@ -126,7 +125,7 @@ func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 // refuse a client before its request is complete. fields is [Request].Forwarded.
 func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, err error) {
 	c.peer = *peer
-	if fields != nil && p.Forwards(peer) {
+	if fields != nil && p.Forwards(peer) { // The peer is in TrustForwarded.
 		c = clientBehind(peer)
 		if c.chain, err = fields.Chain(p.isTrustedForwarder); err != nil {
 			return c, fmt.Errorf("%w: %w", ErrBadRequest, err)
@@ -159,7 +158,7 @@ func (p *Policy[U]) checkAddress(client netip.Addr) error {
 // clientBehind returns a client behind a load balancer, without an address of its own yet. It drops the connection's certificate, which is
 // the load balancer's and says nothing about the client.
 func clientBehind(balancer *Peer) Client {
-	c := Client{peer: *balancer, viaForwarder: true}
+	c := Client{peer: *balancer, viaBalancer: true}
 	c.peer.connInfo.TLS.CommonName, c.peer.connInfo.TLS.Verified = "", false
 	c.peer.identityErr = nil
 	return c
@@ -176,11 +175,11 @@ func (p *Policy[U]) Reachable(peer *Peer, protocol string, anyClient bool) []*U 
 	if anyClient {
 		c = clientBehind(peer)
 	}
-	client := c.routeClient(&Request{Protocol: protocol})
+	client := c.valuesForRouting(&Request{Protocol: protocol})
 	var all []*U
-	for _, i := range p.Routes.Table.Candidates(&client, c.viaForwarder) {
+	for _, i := range p.Routes.Table.Candidates(&client, c.viaBalancer) {
 		var u *U
-		if choice := &p.Routes.Choices[p.Routes.index(i)]; choice.Upstream != "" {
+		if choice := &p.Routes.Choices[p.Routes.index(i)]; choice.hasUpstream() {
 			u = choice.Route
 		}
 		all = append(all, u)

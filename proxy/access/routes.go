@@ -23,9 +23,9 @@ type Choice[U any] struct {
 	Kind     string      // only the keys of the conditions, for metric labels, which must not name clients
 	Upstream string      // the upstream's name; "" = refuse or redirect
 	Redirect string      // where requests are redirected to: "https", or ""
-	OnlyHTTP bool        // the rule has protocol: http, and so leaves MQTT over WebSocket to later routes
+	OnlyHTTP bool        // the rule says `protocol: http`; MQTT over WebSocket goes to later routes
 	Share    route.Share // the part of the clients that the rule takes
-	Route    *U          // the upstream itself
+	Route    *U          // the upstream that Upstream names, not a route
 	Rewrite  *Rewrite    // nil if the route does not change requests itself
 }
 
@@ -38,10 +38,10 @@ func (r *Routes[U]) WithShares(shares []route.Share) *Routes[U] {
 	return out
 }
 
-// ChoiceOf returns the route that a connected client would get now. c must have the host and the path from the client's [Decision].
+// ChoiceOf returns the choice that a connected client would get now. c must have the host and the path from the client's [Decision].
 func (r *Routes[U]) ChoiceOf(c *route.Client) *Choice[U] { return &r.Choices[r.find(c)] }
 
-// find returns the index into Choices for a client.
+// find returns an index into Choices.
 func (r *Routes[U]) find(c *route.Client) int { return r.index(r.Table.Find(c)) }
 
 // findForRequest is like find, but can also predict the route before CONNECT has arrived; see [Request].AnyName.
@@ -62,50 +62,50 @@ func (r *Routes[U]) index(found int) int {
 
 // decide sets the choice, the host and the path of d.
 func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
-	c := d.Client.routeClient(request)
+	c := d.Client.valuesForRouting(request)
 	if r.Table.ReadsHosts() {
 		if c.Host, err = hostOf(request.Host); err != nil {
 			return err
 		}
 	}
 	if !r.Table.ReadsPaths() || request.Target == "" {
-		d.usualIndex = r.findForRequest(&c, request)
-		d.Choice, d.Host = &r.Choices[d.usualIndex], c.Host
+		d.matchIndex = r.findForRequest(&c, request)
+		d.Choice, d.Host = &r.Choices[d.matchIndex], c.Host
 		return nil
 	}
-	usual, others, err := interpretationsOf(request.Target)
+	normalised, others, err := interpretationsOf(request.Target)
 	if err != nil {
 		return err
 	}
-	d.Host, d.Path = c.Host, usual
+	d.Host, d.Path = c.Host, normalised
 	find := func(path string) int {
 		c.Path = path
 		return r.findForRequest(&c, request)
 	}
-	d.usualIndex = find(usual)
-	d.Choice, err = r.findPath(find, d.usualIndex, usual, others)
+	d.matchIndex = find(normalised)
+	d.Choice, err = r.findPath(find, d.matchIndex, normalised, others)
 	return err
 }
 
-// findPath returns the route for a path. Web servers interpret paths differently: some read /public/..;/admin as /admin. The endpoint gets
-// the path unchanged, so every [interpretation] is checked. The route of the usual one, at usualIndex, is only the default:
+// findPath returns the choice for a path. Web servers interpret paths differently: some read /public/..;/admin as /admin. The endpoint gets
+// the path unchanged, so every [interpretation] is checked. The normalised path's route, at matchIndex, is only the default:
 //   - If another interpretation is refused or redirected, so is the request.
-//   - If another interpretation gets a different upstream or rewrite, the path is refused as ambiguous, provided that the request
-//     would bypass an earlier route, or that its dot segments lead to the other route.
-func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual string, others []interpretation) (_ *Choice[U], err error) {
-	chosen := &r.Choices[usualIndex]
+//   - If another interpretation gets a different upstream or rewrite, the path may be refused as ambiguous. It is refused if the other
+//     route comes earlier and would be bypassed, or if removing dot segments leads there, as in the example.
+func (r *Routes[U]) findPath(find func(path string) int, matchIndex int, normalised string, others []interpretation) (_ *Choice[U], err error) {
+	chosen := &r.Choices[matchIndex]
 	if chosen.refuses() {
 		return chosen, nil
 	}
 	// Many servers treat /admin and /admin/ alike, so a route that refuses one spelling also refuses the other. This applies only to routes
-	// before usualIndex. Otherwise a final catch-all refusal would block every path that is permitted in only one spelling.
+	// before matchIndex. Otherwise a final catch-all refusal would block every path that is permitted in only one spelling.
 	refusedEarlier := func(path string) *Choice[U] {
-		if i := find(toggleSlash(path)); i < usualIndex && r.Choices[i].refuses() {
+		if i := find(toggleSlash(path)); i < matchIndex && r.Choices[i].refuses() {
 			return &r.Choices[i]
 		}
 		return nil
 	}
-	if refusal := refusedEarlier(usual); refusal != nil {
+	if refusal := refusedEarlier(normalised); refusal != nil {
 		return refusal, nil
 	}
 	for _, other := range others {
@@ -113,11 +113,11 @@ func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual s
 		switch choice := cmp.Or(refusedEarlier(other.path), &r.Choices[i]); {
 		case choice.refuses():
 			return choice, nil
-		case choice.Upstream == "": // a redirect reaches no endpoint
+		case choice.Upstream == "": // A redirect reaches no endpoint, so it clears an earlier errPath.
 			chosen, err = choice, nil
-		case chosen.Upstream != "":
+		case chosen.hasUpstream():
 			differs := choice.Upstream != chosen.Upstream || choice.Rewrite != chosen.Rewrite
-			bypassesEarlierRoute := i < usualIndex
+			bypassesEarlierRoute := i < matchIndex
 			if differs && (bypassesEarlierRoute || other.dotsRemoved) {
 				err = errPath
 			}
@@ -131,8 +131,10 @@ func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual s
 
 func (c *Choice[U]) refuses() bool { return c.Upstream == "" && c.Redirect == "" }
 
-// routeClient returns the values that rules compare, except for host and path.
-func (c *Client) routeClient(r *Request) route.Client {
+func (c *Choice[U]) hasUpstream() bool { return c.Upstream != "" }
+
+// valuesForRouting leaves the host and the path empty.
+func (c *Client) valuesForRouting(r *Request) route.Client {
 	return route.Client{
 		Protocol: r.Protocol, Source: c.Addr().Addr(), ServerName: c.ServerName(), CommonName: c.CommonName(),
 		ClientID: r.ClientID, Username: r.Username,
