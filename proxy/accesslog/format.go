@@ -16,9 +16,9 @@ const nginxBasic = "$remote_addr [$time_local] $protocol $status $bytes_sent $by
 type Format struct {
 	asJSON   bool
 	segments []segment
-	tail     string // the text after the last variable
-	escape   func(dst []byte, from int) []byte
-	empty    string // printed for variables without a value
+	tail     string                            // the text after the last variable
+	escape   func(dst []byte, from int) []byte // escapes dst[from:]
+	empty    string                            // printed for variables without a value
 	needs    Need
 }
 

@@ -52,9 +52,9 @@ type Log struct {
 	overflowErr problem.Latest // errSlow while lines are lost because the buffer is full.
 
 	written, lost atomic.Uint64
-	lines         chan struct{}      // signals that lines are waiting; capacity 1
+	linesWaiting  chan struct{}      // capacity 1
 	batchFull     chan struct{}      // signals that a full batch is waiting
-	urgent        chan struct{}      // signals that nextOut is set, or that Flush waits
+	reopenOrFlush chan struct{}      // wakes the writer at once
 	flushes       chan chan struct{} // requests from Flush; the writer closes each after its next attempt to write
 
 	mu           sync.Mutex // never held during a system call
@@ -96,7 +96,7 @@ func New(name string, out io.WriteCloser, o Options) *Log {
 	return &Log{
 		path: name, format: o.Format, logger: o.Logger, maxBuffered: o.Buffer, maxLine: o.MaxLine, out: out,
 		flushTimeout: 2 * time.Second, retryInterval: time.Second, reportInterval: 10 * time.Second,
-		lines: make(chan struct{}, 1), batchFull: make(chan struct{}, 1), urgent: make(chan struct{}, 1),
+		linesWaiting: make(chan struct{}, 1), batchFull: make(chan struct{}, 1), reopenOrFlush: make(chan struct{}, 1),
 		flushes: make(chan chan struct{}, 1),
 	}
 }
@@ -119,7 +119,7 @@ func (l *Log) Log(r *Record) {
 	batchFull := oldLen <= batch && len(l.waiting) > batch
 	l.mu.Unlock()
 	if oldLen == 0 { // Otherwise the first buffered line has already woken the writer.
-		beat.Wake(l.lines)
+		beat.Wake(l.linesWaiting)
 	}
 	if batchFull {
 		beat.Wake(l.batchFull)
@@ -134,7 +134,7 @@ func (l *Log) Flush(ctx context.Context) {
 	flushed := make(chan struct{})
 	select {
 	case l.flushes <- flushed:
-		beat.Wake(l.urgent)
+		beat.Wake(l.reopenOrFlush)
 	case <-ctx.Done():
 	}
 	select {
@@ -198,7 +198,7 @@ func (l *Log) Reopen() error {
 	if superseded != nil {
 		_ = superseded.Close() // Nothing was written to it.
 	}
-	beat.Wake(l.urgent)
+	beat.Wake(l.reopenOrFlush)
 	return nil
 }
 

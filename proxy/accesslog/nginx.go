@@ -42,9 +42,9 @@ var templateVariables = [...]variable{
 	detailText("ssl_preread_protocol", NeedClientHello, func(d *Details) string { return d.HelloVersion }),
 	detailText("ssl_preread_alpn_protocols", NeedClientHello, func(d *Details) string { return d.HelloALPN }),
 
-	upstreamTime("upstream_first_byte_time", func(*Attempt) time.Duration { return 0 }, func(r *Record) time.Duration { return r.Details.FirstByteTime }),
+	upstreamTime("upstream_first_byte_time", func(*Attempt) time.Duration { return noDuration }, func(r *Record) time.Duration { return r.Details.FirstByteTime }),
 	upstreamTime("upstream_session_time", func(a *Attempt) time.Duration { return a.Lasted }, func(r *Record) time.Duration {
-		return max(r.SessionTime-r.Details.UpstreamAfter, 1) // 0 would print "-".
+		return max(r.SessionTime-r.Details.UpstreamAfter, 1) // The time since the attempt began, but never noDuration.
 	}),
 }
 
@@ -70,8 +70,11 @@ func detailText(name string, needs Need, field func(*Details) string) variable {
 	return detail(name, needs, func(dst []byte, r *Record) []byte { return append(dst, field(r.Details)...) })
 }
 
+// noDuration is printed as "-", as for the endpoints after a live move.
+const noDuration = 0
+
 // upstreamTime returns a variable with one duration for each endpoint that was tried: servedTime for the first endpoint that served the
-// client, and otherTime for the others. 0 is printed as "-", as for the endpoints after a live move.
+// client, and otherTime for the others.
 func upstreamTime(name string, otherTime func(*Attempt) time.Duration, servedTime func(*Record) time.Duration) variable {
 	return detail(name, NeedUpstreamTimes, func(dst []byte, r *Record) []byte {
 		if timesUnknown := r.Details.UpstreamAfter == 0; timesUnknown {
@@ -83,7 +86,7 @@ func upstreamTime(name string, otherTime func(*Attempt) time.Duration, servedTim
 			if firstServed >= 0 && a == &r.Attempts[firstServed] {
 				d = servedTime(r)
 			}
-			if d == 0 {
+			if d == noDuration {
 				return append(dst, '-')
 			}
 			return appendSeconds(dst, d)

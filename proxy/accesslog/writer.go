@@ -46,7 +46,7 @@ func (w *writer) run(ctx context.Context) {
 		// New lines do not cause another attempt, because the disk may be full.
 		select {
 		case <-time.After(w.log.retryInterval):
-		case <-w.log.urgent:
+		case <-w.log.reopenOrFlush:
 		case <-ctx.Done():
 		}
 	}
@@ -68,8 +68,8 @@ func (w *writer) serveFlush() {
 func (w *writer) waitForLines(ctx context.Context) {
 	l := w.log
 	select {
-	case <-l.lines:
-	case <-l.urgent:
+	case <-l.linesWaiting:
+	case <-l.reopenOrFlush:
 		return
 	case <-ctx.Done():
 		return
@@ -84,7 +84,7 @@ func (w *writer) waitForLines(ctx context.Context) {
 	select {
 	case <-time.After(left):
 	case <-l.batchFull:
-	case <-l.urgent:
+	case <-l.reopenOrFlush:
 	case <-ctx.Done():
 	}
 }
