@@ -160,7 +160,7 @@ func (g *Gate[T]) Admit(now time.Time, settled []*Entry[T]) []*Entry[T] {
 	return settled
 }
 
-// Next returns when Admit has to be called next; ok is false if nobody waits.
+// Next returns when Admit has to be called next; the zero time means at once. ok is false if nobody waits.
 func (g *Gate[T]) Next() (at time.Time, ok bool) {
 	if g.Len() == 0 {
 		return time.Time{}, false
