@@ -6,7 +6,8 @@ import "time"
 // the free memory and files, which [Budget.Update] measures regularly. Connections then wait in the kernel's queue, with two exceptions:
 //
 //   - EMQX's hook calls (gRPC) may use a reserve; see [Budget.ReserveForHooks].
-//   - If the exhaustion lasts (a shortage), a listener with health checks accepts and refuses clients, to reach the checks behind them.
+//   - If the exhaustion lasts (a shortage), a listener with health checks accepts clients just to refuse them. Otherwise the checks would
+//     be stuck in that queue.
 
 // ConnectionMemory is the maximum memory that a connection needs until it is relayed, including both of its sockets. 34 KiB of that are
 // free again after the TLS handshake.
@@ -15,7 +16,7 @@ const ConnectionMemory = 48 << 10
 // filesPerClient counts the client's socket and the socket to its endpoint.
 const filesPerClient = 2
 
-// Clients is the kind of a listener, according to who connects to it.
+// Clients says what kind of clients a listener has.
 type Clients uint8
 
 const (
@@ -86,18 +87,18 @@ func (b *Budget) Forget(w Waiter) {
 func (b *Budget) Accepted(c Clients) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.untilMeasured = b.untilMeasured.plus(c.cost())
+	b.provisional = b.provisional.plus(c.cost())
 	b.requestMeasurementIfStale()
 }
 
-// Answering is called instead of Accepted for a connection with [OnlyToAnswer].
+// Answering counts a connection that was accepted only to be refused ([OnlyToAnswer]). Call it instead of Accepted.
 func (b *Budget) Answering() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.acceptedToRefuse++
 }
 
-// Answered is called when a connection with [OnlyToAnswer] is closed.
+// Answered undoes Answering when that connection is closed.
 func (b *Budget) Answered() {
 	b.mu.Lock()
 	b.acceptedToRefuse--
@@ -127,9 +128,9 @@ const minRefusalSlots, maxRefusalSlots = 8, 64
 // refusalSlots limits the connections with OnlyToAnswer. Package edge/limits keeps enough spare files for them.
 func (b *Budget) refusalSlots() int64 {
 	limit := b.measured.Limit
-	const divisor = 64
+	const connectionsPerSlot = 64
 	capacity := min(limit.Files, limit.Memory/ConnectionMemory)
-	return min(max(capacity/divisor, minRefusalSlots), maxRefusalSlots)
+	return min(max(capacity/connectionsPerSlot, minRefusalSlots), maxRefusalSlots)
 }
 
 // AddStarting changes the number of connections that are being set up. [Budget.Update] counts their full cost as used, because they may
@@ -153,7 +154,7 @@ func (b *Budget) Ample() bool {
 	return b.freeForClients().covers(b.measured.Limit.quarters(1))
 }
 
-// Full reports whether the budget would be exhausted even without the connections that are being set up. It ignores a burst of handshakes.
+// Full is like Exhausted, but does not count the connections that are being set up.
 func (b *Budget) Full() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -167,7 +168,7 @@ func (b *Budget) full() bool {
 
 // admission applies the rules that the values of [Clients] describe. b.mu is held.
 func (b *Budget) admission(c Clients) Admission {
-	free, cost := b.free(Connection), c.cost() // Unlike freeForClients, this includes the headroom for reloads.
+	free, cost := b.free(Connection), c.cost() // Includes the memory that freeForClients keeps back for reloads.
 	switch {
 	case b.freeForClients().covers(cost),
 		c == Calls && free.plus(b.reserve().quarters(1)).covers(cost),

@@ -12,10 +12,10 @@ import (
 // Unlimited is the amount of a resource that has no limit. Sums of a few of them do not overflow.
 const Unlimited = 1 << 56
 
-// Each [Use] may hold only a share of what is free. These are parts of that share, in quarters.
+// Each [Use] may hold only a share of what is free. These arguments of fits say how many quarters of it may be filled.
 const wholeShare, threeQuartersOfShare = 4, 3
 
-// ErrUsedUp is the error of work that did not fit into the budget. An edge is an instance of mqedge.
+// ErrUsedUp is the error of work that did not fit into the budget.
 var ErrUsedUp = errors.New("the budget for memory and open files is used up; raise the limits of the process, or spread the load over more edges")
 
 // Measurement is the state of the process at one moment.
@@ -33,27 +33,27 @@ type Measurement struct {
 // is what the latest [Measurement] found free, minus the charges since. Its methods may be called concurrently.
 type Budget struct {
 	measurementWanted chan struct{}
-	starting          atomic.Int64 // connections that are being set up
-	setAside          atomic.Int64 // bytes; see SetAside
-	refused           [Uses]atomic.Uint64
+	starting          atomic.Int64        // connections that are being set up
+	setAside          atomic.Int64        // bytes; see SetAside
+	refused           [Uses]atomic.Uint64 // indexed by Use
 
 	mu                 sync.Mutex
 	measured           Measurement        // the latest; Free excludes the cost of starting connections
 	held               [Uses]Amount       // the current charges
 	total              Amount             // the sum of held
 	totalAtMeasurement Amount             // total when the measurement began
-	untilMeasured      Amount             // charges, such as for new connections, that the next measurement replaces
+	provisional        Amount             // charges, such as for new connections, that the next measurement replaces
 	written            int64              // bytes written to sockets since the measurement
 	exhaustedSince     time.Time          // when a measurement first found that no connection fits; zero if one does
 	inShortage         bool               // no connection has fitted for minShortage
-	acceptedToRefuse   int64              // open connections with OnlyToAnswer
+	acceptedToRefuse   int64              // open connections that only get a refusal
 	expected           int64              // connections that the previous process has not handed over yet
 	hookUsers          int                // callers of ReserveForHooks
-	waiters            map[Waiter]Clients // listeners waiting to accept
+	waiters            map[Waiter]Clients // listeners waiting to accept, with their kind
 	queue              []*queued          // requests waiting in Await
-	caches             map[Cache]int      // how many charges each cache holds
+	caches             map[Cache]int      // how many items each Cache has registered
 
-	configurationMemory, largestFileMemory int64 // see KeepForChanges
+	configurationMemory, largestFileMemory int64 // bytes that a reload needs for parsing
 }
 
 // New returns a budget that is unlimited until [Budget.Update].
@@ -70,14 +70,14 @@ func New() *Budget {
 // must not overlap.
 func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	b.mu.Lock()
-	total, accepted, written, starting := b.total, b.untilMeasured, b.written, b.starting.Load()
+	total, provisional, written, starting := b.total, b.provisional, b.written, b.starting.Load()
 	b.mu.Unlock()
 	m := measure()
 
 	b.mu.Lock()
 	m.Free = m.Free.minus(Amount{starting * ConnectionMemory, starting}) // each may still dial an endpoint
 	b.measured, b.totalAtMeasurement = m, total
-	b.untilMeasured = b.untilMeasured.minus(accepted) // keep only the charges made during measure
+	b.provisional = b.provisional.minus(provisional) // keep only the charges made during measure
 	b.written -= written
 	b.grantQueued()
 	b.noteShortage(time.Now())
@@ -90,7 +90,7 @@ func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	return left
 }
 
-// Wanted receives a value when a new measurement is needed: something did not fit, or much was charged since the last one.
+// Wanted signals that a new measurement is wanted: something did not fit, or much was charged since the last one.
 func (b *Budget) Wanted() <-chan struct{} { return b.measurementWanted }
 
 // ReserveForHooks keeps some memory and files free for EMQX's hook calls, until release is called. All callers share one reserve.
@@ -108,7 +108,7 @@ func (b *Budget) ReserveForHooks() (release func()) {
 // Take charges cost if it fits, and reports whether it does. The caller calls [Budget.Release] with the same cost later.
 func (b *Budget) Take(u Use, cost Amount) bool { return b.take(u, cost, wholeShare) }
 
-// TakeSpare is like Take, but stops at three quarters of u's share. It is for peers that already hold much, so that others get the rest.
+// TakeSpare is a stricter Take, which stops at three quarters of u's share. It keeps busy connections and live moves from using it all.
 func (b *Budget) TakeSpare(u Use, cost Amount) bool { return b.take(u, cost, threeQuartersOfShare) }
 
 func (b *Budget) take(u Use, cost Amount, quarters int64) bool {
@@ -165,7 +165,7 @@ func (b *Budget) Stats() (all [Uses]Stats) {
 // charged returns what was charged since the measurement. Releases of older charges do not reduce it, because their memory stays in use
 // until the next garbage collection.
 func (b *Budget) charged() Amount {
-	return b.untilMeasured.plus(b.total.growthSince(b.totalAtMeasurement))
+	return b.provisional.plus(b.total.growthSince(b.totalAtMeasurement))
 }
 
 func (b *Budget) reserve() Amount {
@@ -186,16 +186,16 @@ func (b *Budget) measuredFree(u Use) Amount {
 // fits reports whether u, with cost added, stays within the given number of quarters of its share; see [Use.share].
 func (b *Budget) fits(u Use, cost Amount, quarters int64) bool {
 	held := b.held[u].plus(cost)
-	if u == Hook && cost.Files == 0 && held.Memory <= minHookMemory(b.measured.Limit) {
+	if u == Hook && cost.Files == 0 && held.Memory <= minHookMemory(b.measured.Limit) { // Hooks have a guaranteed minimum.
 		return true
 	}
 	share := u.share(b.free(u).minus(cost)).quarters(quarters)
 	if b.measured.Shared {
-		share.Memory /= 2
+		share.Memory /= 2 // Half for each process.
 	}
 	if u == Backlog {
 		// Unsent bytes also fill the kernel's socket buffers. Assume that all bytes written since the measurement are still there.
-		// They cause no heap garbage, so undo the allowance that [Use.share] makes for it.
+		// Backlog's share is divided by garbageFactor. These bytes leave no garbage, so dividing them too cancels that.
 		held.Memory += (b.measured.Sockets + b.written) / garbageFactor
 	}
 	return (cost.Memory == 0 || held.Memory <= share.Memory) && (cost.Files == 0 || held.Files <= share.Files)
@@ -210,7 +210,7 @@ func (b *Budget) add(u Use, cost Amount) {
 	}
 }
 
-// requestMeasurementIfStale acts once a quarter of the free amount may be gone. Free memory counts as at least the overdraft; see use.go.
+// requestMeasurementIfStale acts once a quarter of the free amount may be gone. overdraftOf gives a floor for when little memory is free.
 func (b *Budget) requestMeasurementIfStale() {
 	used, free := b.charged(), b.measured.Free
 	if used.Memory+b.written > max(free.Memory, overdraftOf(b.measured.Limit).Memory)/4 || used.Files > max(free.Files, 0)/4 {

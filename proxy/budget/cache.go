@@ -11,7 +11,7 @@ type Cache interface {
 	Drop()
 }
 
-// AddCache counts one more item in c. [Budget.DropCaches] empties the caches that have items.
+// AddCache registers c for [Budget.DropCaches]. Registrations are counted, so call it for each item.
 func (b *Budget) AddCache(c Cache) { b.countCache(c, 1) }
 
 // RemoveCache undoes one [Budget.AddCache].
@@ -35,8 +35,8 @@ func (b *Budget) DropCaches() {
 	}
 }
 
-// CanSpare reports whether n more bytes may be kept for speed outside a [Cache], such as the TLS ciphers of idle connections. Releasing
-// them takes seconds, which would delay a reconnect storm or an upgrade. So half of the limit must stay free for clients.
+// CanSpare reports whether n more bytes may be spent on speed, such as on idle connections' TLS ciphers. Unlike a [Cache], those are freed
+// by a timer, which would delay a reconnect storm or an upgrade by seconds. So half of the limit must stay free for clients.
 func (b *Budget) CanSpare(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

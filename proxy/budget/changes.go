@@ -5,7 +5,7 @@ package budget
 const (
 	// The headroom is at most 1/4 of the memory limit, so that a huge file does not lock clients out.
 	maxHeadroomDivisor = 4
-	// A small list or CRL may grow, so the headroom allows it at least 1/32 of the limit or 32 MiB, whichever is less.
+	// A small list or CRL may grow, so it gets a minimum: 1/32 of the limit, capped at 32 MiB.
 	smallFileDivisor   = 32
 	maxSmallFileMemory = 32 << 20
 )
@@ -26,10 +26,10 @@ func (b *Budget) KeepForChanges(configuration, file int64) {
 func (b *Budget) TakeForChange(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if n > b.free(Backlog).Memory { // Like [Backlog], parsing may slightly exceed the free memory, but must leave the reserve for hooks.
+	if n > b.free(Backlog).Memory { // Parsing has the same allowance as [Backlog]; see [Use.mustLeaveFree].
 		return false
 	}
-	b.untilMeasured.Memory += n
+	b.provisional.Memory += n
 	b.requestMeasurement()
 	return true
 }
@@ -48,7 +48,7 @@ func (b *Budget) Adopted() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.expected = max(b.expected-1, 0)
-	b.untilMeasured.Files += filesPerClient
+	b.provisional.Files += filesPerClient
 	b.requestMeasurementIfStale()
 }
 
@@ -62,5 +62,5 @@ func (b *Budget) headroom() Amount {
 	return Amount{Memory: min(need, limit/maxHeadroomDivisor), Files: b.expected * filesPerClient}
 }
 
-// freeForClients returns what is left for new connections of ordinary clients.
+// freeForClients returns what is left for new connections that may not use the headroom.
 func (b *Budget) freeForClients() Amount { return b.free(Connection).minus(b.headroom()) }

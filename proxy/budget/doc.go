@@ -4,14 +4,14 @@
 //
 // Four rules decide what fits:
 //
-//   - A charge is an estimate, and the next measurement replaces it, so errors do not add up. A measurement cannot see memory that will be
-//     filled only later. [Budget.SetAside] withholds such memory.
+//   - A charge is an estimate, and the next measurement replaces it, so errors do not add up. A measurement counts still empty buffers as
+//     free, so [Budget.SetAside] subtracts them.
 //   - Each [Use] may hold only a share of what is still free. For example, a flood of HTTP requests is stopped while there is still
 //     capacity for MQTT connections.
-//   - If mqedge relays EMQX's hook calls, part of the budget is reserved for them. An EMQX node that cannot reach its hook servers accepts
-//     every password.
-//   - New connections must leave enough memory to reload the configuration, a list or a CRL. Otherwise an operator could not block a client
-//     while mqedge is full.
+//   - If mqedge relays EMQX's hook calls, part of the budget is reserved for them, because an EMQX node that cannot reach its hook servers
+//     may accept every password.
+//   - New connections must leave enough memory to reload the configuration, a list of clients or a CRL. Otherwise an operator could not
+//     block a client while mqedge is full.
 //
 // A Budget takes a lock for each charge. Event loops avoid that cost with a [Meter], which charges the Budget in large steps.
 package budget

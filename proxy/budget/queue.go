@@ -11,8 +11,8 @@ type queued struct {
 	granted chan struct{} // closed when cost is charged
 }
 
-// Await waits until a measurement of the real usage finds capacity for an HTTP request, and then charges cost to the [Use] Request. Call it
-// after [Budget.Take] has refused. Capacity often appears soon: other requests end, and the measurement replaces their high estimates.
+// Await waits until an HTTP request fits, and then charges cost to the category [Request]. Call it after [Budget.Take] has refused. The
+// wait is often short: other requests end, and charges are high estimates that the next measurement of real usage replaces.
 //
 // It returns false if ctx ends first, or at once if too many requests are waiting. Each of them holds a connection open.
 func (b *Budget) Await(ctx context.Context, cost Amount) bool {
@@ -34,8 +34,8 @@ func (b *Budget) Await(ctx context.Context, cost Amount) bool {
 	return i < 0 // it was granted meanwhile
 }
 
-// enqueue appends a request to the queue. It returns nil if the waiting requests' connections would exceed the share of the free memory
-// and files that requests may hold. The check ignores charges since the last measurement.
+// enqueue appends a request to the queue. It returns nil if the waiting requests' connections would exceed the limit for [Request]. The
+// check ignores charges since the last measurement.
 func (b *Budget) enqueue(cost Amount) *queued {
 	b.mu.Lock()
 	defer b.mu.Unlock()

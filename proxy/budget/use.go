@@ -14,7 +14,7 @@ const (
 	Call
 	// Notification is a hook call that was acknowledged early and waits for its delivery.
 	Notification
-	// Hook is a gRPC connection, or a hook call that EMQX needs to decide about a client. Only Hook may use the whole reserve for hooks.
+	// Hook is a gRPC connection, or a hook call that EMQX needs to decide about a client. Only Hook may use the whole reserve; see reserveOf.
 	Hook
 
 	// Uses is the number of uses.
@@ -47,12 +47,12 @@ func (a Amount) covers(cost Amount) bool {
 	return (cost.Memory == 0 || cost.Memory <= a.Memory) && (cost.Files == 0 || cost.Files <= a.Files)
 }
 
-// The reserve for EMQX's hook calls is a fraction of each limit, up to a maximum. An EMQX node has eight connections for each hook server.
+// The reserve for EMQX's hook calls is a fraction of each limit, up to a maximum.
 const (
 	reserveMemoryDivisor = 16
 	maxReserveMemory     = 64 << 20
 	reserveFilesDivisor  = 8
-	maxReserveFiles      = 512
+	maxReserveFiles      = 512 // An EMQX node has eight connections for each hook server.
 
 	// Connections alone can use up everything that is free. Their traffic must still flow then, as must newly configured hooks.
 	// Requests, backlogs and hooks may therefore exceed what is free by an overdraft of 1/32 of the limit.
@@ -71,7 +71,7 @@ func overdraftOf(limit Amount) Amount {
 // minHookMemory returns what hook calls get even if their reserve is used up.
 func minHookMemory(limit Amount) int64 { return overdraftOf(limit).Memory / 2 }
 
-// mustLeaveFree returns how much of the measured free amount u may not use. It is negative if u may use more than is free.
+// mustLeaveFree returns what u must leave for other uses. A negative amount is an overdraft.
 func (u Use) mustLeaveFree(limit, reserve Amount) Amount {
 	overdraft := overdraftOf(limit)
 	switch u {
@@ -79,7 +79,7 @@ func (u Use) mustLeaveFree(limit, reserve Amount) Amount {
 		return reserve.minus(overdraft)
 	case Backlog:
 		return reserve.minus(Amount{Memory: overdraft.Memory})
-	case Call: // Calls may use the reserve's memory, but [Use.share] limits them to a third of it.
+	case Call: // Calls may use the reserve's memory, but [Use.share] lets them fill only a third of it.
 		return Amount{Files: reserve.half().Files}
 	case Notification:
 		return reserve.half()
@@ -92,11 +92,11 @@ func (u Use) mustLeaveFree(limit, reserve Amount) Amount {
 // garbageFactor allows for the heap garbage of short-lived buffers.
 const garbageFactor = 4
 
-// share returns the maximum that u may hold: what is still free, times a factor. A factor of 3 stops u at 75 MB if 25 MB remain free.
+// share returns the maximum that u may hold: a factor times free, which excludes what u holds. With a factor of 3, u can fill 75 of 100 MB.
 //
 // The factor depends on how reliably the process's usage is measured. Files are counted, and requests announce their empty buffers with
 // [Budget.SetAside], so both get 3. Other memory gets at most 1, because it may not show until it is written to, or until the next garbage
-// collection. Short-lived buffers get less, since they leave garbage.
+// collection. Call, Backlog and Notification get less, since their buffers leave garbage.
 func (u Use) share(free Amount) Amount {
 	s := Amount{free.Memory, 3 * free.Files}
 	switch u {
