@@ -34,14 +34,15 @@ func WasReceiving(res relay.Result) bool {
 func (e *End) Loss() Loss {
 	d := e.Disconnect
 	disconnectExplainsEnd := d.Sender != mqtt.Nobody && d.Code != mqtt.SessionTakenOver && d.Code != mqtt.KeepAliveTimeout
-	// The broker need not report a missed keepalive: if the device reconnects first, the old connection ends in a takeover.
+	// If the device reconnects before the broker's keepalive timeout, the broker reports a takeover instead. So check the silence too.
 	pingIsOverdue := e.KeepAlive > 0 && e.Silence >= time.Duration(e.KeepAlive)*time.Second
-	brokerMissedPing := e.By == mqtt.Broker && (pingIsOverdue || d.Code == mqtt.KeepAliveTimeout)
+	brokerClosedSilentClient := e.By == mqtt.Broker && (pingIsOverdue || d.Code == mqtt.KeepAliveTimeout)
 	switch {
 	case disconnectExplainsEnd:
 		return Loss{}
-	case e.Reason == reason.KeepAlive || brokerMissedPing:
-		return Loss{Silence: e.Silence, MissedKeepAlive: true} // Receiving is left out, because the broker's DISCONNECT would set it.
+	case e.Reason == reason.KeepAlive || brokerClosedSilentClient:
+		// Ignore e.Receiving, because the broker's own DISCONNECT counts as data flowing to the client.
+		return Loss{Silence: e.Silence, MissedKeepAlive: true}
 	case e.By == mqtt.Client && e.Silence >= minSilence:
 		return Loss{Silence: e.Silence, Receiving: e.Receiving}
 	}
@@ -90,7 +91,7 @@ func (l Loss) Explain() string {
 }
 
 func (l Loss) resembles(other Loss) bool {
-	shareFlag := l.MissedKeepAlive && other.MissedKeepAlive || l.Receiving && other.Receiving
+	haveCommonFlag := l.MissedKeepAlive && other.MissedKeepAlive || l.Receiving && other.Receiving
 	sameSilence := l.Silence >= minSilence && (l.Silence-other.Silence).Abs() <= max(minTolerance, l.Silence/10)
-	return shareFlag || sameSilence
+	return haveCommonFlag || sameSilence
 }

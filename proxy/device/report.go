@@ -19,7 +19,7 @@ const (
 	Refused = "refused"
 )
 
-// Report is the recent history of one client id on one edge, or merged from several.
+// Report is the recent history of one client id on one edge (mqedge instance), or merged from several.
 type Report struct {
 	Since     time.Time `json:"since"`               // No connection that ended after this time is missing.
 	Events    []Event   `json:"events"`              // The latest is first.
@@ -55,7 +55,8 @@ func (h *History) Report(clientID string, refusals []refused.Entry, began time.T
 	var losses []Loss
 	for _, e := range ends {
 		r.Events = append(r.Events, e.event())
-		if notCausedByEdge := e.By != mqtt.Nobody || e.Reason == reason.KeepAlive; notCausedByEdge {
+		// Skip the ends that mqedge caused (By is Nobody), unless it only reacted to a missed keepalive.
+		if mayBeLost := e.By != mqtt.Nobody || e.Reason == reason.KeepAlive; mayBeLost {
 			losses = append(losses, e.Loss())
 		}
 	}
@@ -72,7 +73,7 @@ func (e *End) event() Event {
 		Lasted: e.Lasted.Seconds(), Silence: e.Silence.Seconds(), KeepAlive: e.KeepAlive,
 	}
 	if !e.Moved {
-		event.Kind, event.EndedBy = Ended, cmp.Or(e.By.String(), "mqedge")
+		event.Kind, event.EndedBy = Ended, cmp.Or(e.By.String(), "mqedge") // Nobody prints as "".
 	}
 	if d := e.Disconnect; d.Sender != mqtt.Nobody {
 		event.DisconnectBy, event.DisconnectCode = d.Sender.String(), new(int(d.Code))
@@ -81,12 +82,13 @@ func (e *End) event() Event {
 	return event
 }
 
-// refusalEvents converts the latest maxPerID refusals to events. It never returns nil.
+// refusalEvents converts the latest maxPerID refusals to events. It skips accepted connections that ended early, because the History has
+// them too. It never returns nil.
 func refusalEvents(refusals []refused.Entry) []Event {
 	events := []Event{}
 	for _, e := range refusals {
-		if ClosedFirst(relay.Reason(e.Reason)) != mqtt.Nobody {
-			continue // The connection was accepted and ended early, so the history has it too.
+		if closedByClientOrBroker := ClosedFirst(relay.Reason(e.Reason)) != mqtt.Nobody; closedByClientOrBroker {
+			continue
 		}
 		events = append(events, Event{
 			Kind: Refused, Time: e.Time, Address: e.Address, Attempts: e.Count, Explanation: e.Error, Remedy: e.Remedy,
