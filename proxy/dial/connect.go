@@ -148,7 +148,7 @@ func moreUseful(previous, err error) error {
 	return err
 }
 
-// usefulness ranks an error by how much it says about the endpoint. An ordinary error, such as a refusal, has the rank 3.
+// usefulness ranks an error by how much it says about the endpoint.
 func usefulness(err error) int {
 	switch {
 	case errors.Is(err, balancer.ErrSilent): // The address may still work, and this error makes the caller return to it later.
@@ -160,7 +160,7 @@ func usefulness(err error) int {
 	case errors.Is(err, balancer.ErrNoRoute): // The address is of no use to this host, even if the endpoint works.
 		return 1
 	}
-	return 3
+	return 3 // An ordinary error, such as a refusal.
 }
 
 // connectAddress connects to one IP address. If a local source address has no free port, it tries the next source address.

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	remedyPorts    = "widen net.ipv4.ip_local_port_range, or give the upstream more source_addresses or endpoints"
-	remedyNoSource = "no source port is left for this endpoint: set the upstream's source_addresses, or widen net.ipv4.ip_local_port_range"
-	remedyAddress  = "an address in source_addresses is no longer assigned to this host: see `ip address`"
-	remedyFamily   = "add an address of the endpoint's IP version to the upstream's source_addresses"
+	remedyMorePorts  = "widen net.ipv4.ip_local_port_range, or give the upstream more source_addresses or endpoints"
+	remedySetSources = "no source port is left for this endpoint: set the upstream's source_addresses, or widen net.ipv4.ip_local_port_range"
+	remedyAddress    = "an address in source_addresses is no longer assigned to this host: see `ip address`"
+	remedyFamily     = "add an address of the endpoint's IP version to the upstream's source_addresses"
 )
 
 // HandshakeError is the failure of a TLS handshake with an endpoint.
@@ -35,7 +35,7 @@ func (e *HandshakeError) Unwrap() error { return e.Err }
 // IsLocal reports whether an error would occur with any endpoint: this host lacks a resource, the resolver does not answer, or the attempt
 // was canceled. Such an error must not count against the endpoint's health.
 //
-// A missing source address for one IP version is not such an error, because endpoints of the other IP version may still work.
+// [ports.ErrFamily] is not such an error, because endpoints of the other IP version may still work.
 func IsLocal(err error) bool {
 	if lookup, failed := errors.AsType[*net.DNSError](err); failed {
 		return !lookup.IsNotFound
@@ -53,15 +53,15 @@ func Outcome(err error) balancer.Outcome {
 	case failed && handshake.afterHeader:
 		return balancer.Unserved // The client may be the cause, so the endpoint is only probed.
 	case errors.Is(err, balancer.ErrSilent):
-		return balancer.Silent
+		return balancer.Silent // The SYN got no answer.
 	case IsLocal(err):
-		return balancer.Broken // The neutral outcome: it does not affect the endpoint's health.
+		return balancer.Broken // The attempt broke off through no fault of the endpoint.
 	}
 	return balancer.ConnectFailed
 }
 
-// IsLimit reports whether an error is shown to operators as a limit of this host: it lacks a resource or a suitable source address, or the
-// attempt was canceled. DNS errors do not count. [IsLocal] is the test for an endpoint's health.
+// IsLimit reports whether messages to operators blame this host for an error. It is [IsLocal] without DNS errors, plus the lack of a
+// suitable source address.
 func IsLimit(err error) bool {
 	_, lookup := errors.AsType[*net.DNSError](err)
 	return !lookup && IsLocal(err) || isAny(err, errNoAddress, ports.ErrFamily)

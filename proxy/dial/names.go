@@ -104,8 +104,8 @@ func (n *Names) Stale(host string) error {
 	return e.err
 }
 
-// Restore adds the addresses that the previous process knew. They count as outdated, so they are only used if the resolver fails
-// or is slow. Call it before the first connection.
+// Restore adds the addresses that the previous process knew. They are only used if the resolver fails or is slow.
+// Call it before the first connection.
 func (n *Names) Restore(known map[string][]netip.Addr) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -117,6 +117,7 @@ func (n *Names) Restore(known map[string][]netip.Addr) {
 // add creates the entry of a host. n.mu is held.
 func (n *Names) add(host string, known []netip.Addr) *cacheEntry {
 	e := &cacheEntry{addresses: known}
+	// OnLate is called if an answer arrives after Lookup has returned.
 	e.source = resolve.New(host, resolve.Options{Query: n.resolve, Known: known, OnLate: func() { n.store(host, e) }})
 	n.known[host] = e
 	return e
@@ -224,7 +225,7 @@ func (n *Names) alternatives(ctx context.Context, addr string, err error) []neti
 	if len(e.addresses) == 0 {
 		return nil
 	}
-	if n.isOutdated(addr, err) {
+	if n.shouldResolveAgain(addr, err) {
 		n.addresses(ctx, addr, failureTTL) // This refreshes e.source, which keeps its addresses if the query fails.
 	}
 	return withPort(e.source.AwaitLate(ctx), port)
@@ -233,7 +234,7 @@ func (n *Names) alternatives(ctx context.Context, addr string, err error) []neti
 // mayHaveAlternatives reports, without waiting, whether it is worth calling alternatives. n may be nil.
 func (n *Names) mayHaveAlternatives(addr string, err error) bool {
 	e, _ := n.cached(addr)
-	return n.isOutdated(addr, err) || e.source != nil && e.source.ExpectsLate()
+	return n.shouldResolveAgain(addr, err) || e.source != nil && e.source.ExpectsLate()
 }
 
 // soleAddress returns the address of addr if it has exactly one, and no query is needed to know it. n may be nil.
@@ -248,8 +249,8 @@ func (n *Names) soleAddress(addr string) (netip.AddrPort, bool) {
 	return netip.AddrPortFrom(e.addresses[0].Unmap(), port), true
 }
 
-// isOutdated reports whether addr is a name that should be resolved again, because its addresses failed with err. n may be nil.
-func (n *Names) isOutdated(addr string, err error) bool {
+// shouldResolveAgain reports whether addr is a name that should be resolved again, because its addresses failed with err. n may be nil.
+func (n *Names) shouldResolveAgain(addr string, err error) bool {
 	e, _ := n.cached(addr)
 	return len(e.addresses) > 0 && time.Since(e.queriedAt) >= failureTTL && !IsLocal(err)
 }

@@ -21,24 +21,24 @@ func noRoute(err error) error { return markedError{err, balancer.ErrNoRoute} }
 // explain adds a remedy to the error of a failed connect, and marks it with noRoute if this host cannot reach the address at all. The
 // kernel returns EADDRNOTAVAIL both for a lack of ports and for a lack of source addresses, so explain has to tell them apart.
 func explain(err error, to netip.AddrPort) error {
-	sourcesExhausted := errors.Is(err, ports.ErrNone) // None of the configured source_addresses can be used.
-	noPortOrAddress := !sourcesExhausted && errors.Is(err, syscall.EADDRNOTAVAIL)
-	sourceIsGone := sourcesExhausted && isBindError(err) // The host no longer has one of those addresses.
-	noSourceFits := errors.Is(err, ports.ErrFamily)      // All source_addresses are of the other IP version.
-	mayLackAddress := noPortOrAddress || sourceIsGone || noSourceFits
+	noUsableSource := errors.Is(err, ports.ErrNone) // Each of the source_addresses is out of ports, or has just failed.
+	kernelLacksPortOrAddress := !noUsableSource && errors.Is(err, syscall.EADDRNOTAVAIL)
+	sourceIsGone := noUsableSource && isBindError(err) // The host no longer has one of those addresses.
+	sourcesHaveOtherIPVersion := errors.Is(err, ports.ErrFamily)
+	mayLackAddress := kernelLacksPortOrAddress || sourceIsGone || sourcesHaveOtherIPVersion
 	switch {
 	case errors.Is(err, syscall.EAFNOSUPPORT), mayLackAddress && lacksAddressFor(to):
 		return noRoute(&net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: errNoAddress})
 	case errors.Is(err, syscall.ENETUNREACH):
 		return noRoute(err)
-	case noSourceFits:
+	case sourcesHaveOtherIPVersion:
 		return noRoute(withRemedy(err, remedyFamily))
 	case sourceIsGone:
 		return noRoute(withRemedy(err, remedyAddress))
-	case sourcesExhausted:
-		return withRemedy(err, remedyPorts)
-	case noPortOrAddress:
-		return withRemedy(err, remedyNoSource)
+	case noUsableSource:
+		return withRemedy(err, remedyMorePorts)
+	case kernelLacksPortOrAddress:
+		return withRemedy(err, remedySetSources)
 	}
 	return err
 }
