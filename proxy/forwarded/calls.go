@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Calls holds the configured changes to the gRPC calls to an upstream: constant header fields, such as a token, and a path prefix.
+// Calls is a set of edits for the gRPC calls to an upstream: constant header fields, such as a token, and a path prefix.
 // They do not depend on a client, so mqedge can also add them to its own requests, such as health checks. The zero value changes nothing.
 type Calls struct {
-	Own     Edits  // For mqedge's own requests: the fields that any listener or route to the upstream sets.
-	Common  Edits  // Also for forwarded hook calls: only the fields that all of them set.
+	Own     Edits  // The fields that any listener or route to the upstream sets. For mqedge's own requests.
+	Common  Edits  // The fields that every such listener and route sets. For EMQX's hook calls.
 	AddPath string // The path prefix, percent-encoded and without a trailing slash.
 }
 
