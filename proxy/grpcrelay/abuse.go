@@ -2,9 +2,9 @@ package grpcrelay
 
 import "time"
 
-// abuse counts a client's frames that cost CPU time but serve no call, so that a flood closes the connection. The counts restart every
-// abuseWindow.
-type abuse struct {
+// floodCounter counts a client's frames that cost CPU time but serve no call, so that a flood closes the connection. The counts
+// restart every abuseWindow.
+type floodCounter struct {
 	since          int64
 	resets         int
 	overheadFrames int
@@ -35,7 +35,7 @@ func (cl *Client) countReset() error {
 	return nil
 }
 
-// sweep runs about once a second, to check timeouts and restart the abuse counts.
+// sweep runs about once a second, to check timeouts and restart the flood counts.
 func (cl *Client) sweep() {
 	now := cl.group.now()
 	switch {
@@ -47,6 +47,6 @@ func (cl *Client) sweep() {
 		cl.drainStep()
 	}
 	if now-cl.floodGuard.since > abuseWindow {
-		cl.floodGuard = abuse{since: now}
+		cl.floodGuard = floodCounter{since: now}
 	}
 }

@@ -26,24 +26,24 @@ type Call struct {
 	usesReserve bool // Those bytes come from the budget's reserve for EMQX's hooks.
 
 	// Copied from the call's Admission.
-	destination any // Nil, unless the call is routed to another upstream than its connection's.
+	destination any // The upstream, for the handler; nil means the connection's own.
 	source      netip.Addr
 	release     func() // Called when the call ends; may be nil.
 
 	// The request. body holds the bytes that are unsent, or kept for a retry. Offsets count from the start of the request.
 	body           []byte
 	bodyOffset     int64
-	returnedOffset int64 // The client's flow-control window was returned up to this offset.
+	creditedOffset int64 // A streamed call has credited the client's flow-control windows up to this offset.
 	missingBytes   int64 // Bytes still to come according to content-length; -1 if unknown.
 	recvWindow     int64
-	consumed       int64 // Window that is not yet returned with WINDOW_UPDATE.
+	unsentCredit   int64 // Credit that the stream's next WINDOW_UPDATE will announce.
 	requestEnded   bool
 	buffered       bool   // The whole request and response are held in memory; see Options.Buffered.
 	replayable     bool   // body has the request from its beginning
 	dispatched     bool   // Handler.Call has been called, or is not needed.
 	refusal        status // Why the call is refused; see Refused.
 
-	forwards [2]*forward // The attempts in flight at providers. Only a buffered call can have two.
+	forwards [2]*forward // A forward is one attempt at a provider. A buffered call can race two.
 
 	// The response.
 	response         []byte // response[responseSent:] waits to be sent.
@@ -53,11 +53,11 @@ type Call struct {
 	statusDecided    bool // It may still be unsent.
 	headersSent      bool
 	ended            bool // The response was sent completely, or the call was cancelled.
-	expired          bool
+	deadlinePassed   bool
 	hasStallDeadline bool // The deadline is not the client's, but that of startStallTimer.
 	handlerDecided   bool // The handler has responded, forwarded or called Hold in the current callback.
 	waiting          bool // Queued until the connection can send more.
-	unprocessed      bool // Outcome.Unprocessed of an OwnCall.
+	unprocessed      bool // The provider has certainly not processed this OwnCall.
 
 	deadline, handlerTimerAt int64 // In nanoseconds, like Group.now; 0 means none.
 	wheelEntry               wheelEntry
@@ -65,7 +65,7 @@ type Call struct {
 
 type trailers struct {
 	ready     bool
-	plainHTTP bool    // not gRPC: END_STREAM is on the last DATA frame
+	plainHTTP bool    // The response refuses a non-gRPC request, and has no trailers.
 	header    *Header // The trailer fields. If nil, they are made from status.
 	status    status
 }
@@ -102,7 +102,7 @@ func (c *Call) Message() []byte {
 	return c.body[prefixSize:]
 }
 
-// Refused returns the reason if a buffered call exceeds a limit, or "". Such a call cannot be forwarded, and Message may be truncated.
+// Refused returns the error text of a buffered call over a limit, or "". Such a call cannot be forwarded, and Message may be truncated.
 func (c *Call) Refused() string { return c.refusal.text }
 
 // Compressed reports whether Message is compressed, as grpc-encoding says.
@@ -207,7 +207,7 @@ func (c *Call) respondWithTrailers(s status, providerTrailers *Header) {
 		c.finishOwnCall(Response{Code: s.code, Text: s.text, Unprocessed: c.unprocessed})
 		return
 	}
-	if c.header.needsHeader && !c.headersSent {
+	if c.header.needsResponseHeader && !c.headersSent {
 		c.sendHeaders(responseHeader)
 	}
 	c.trailers = trailers{ready: true, header: providerTrailers, status: s}
@@ -287,7 +287,7 @@ func (c *Call) startStallTimer() {
 
 func (c *Call) sendTrailers() {
 	if c.trailers.plainHTTP {
-		c.finish(End{Code: codes.Unimplemented}) // Neither the client nor the handler sees this code.
+		c.finish(End{Code: codes.Unimplemented}) // A placeholder: the handler never got this call.
 		return
 	}
 	cl := c.client
@@ -323,7 +323,7 @@ func (c *Call) finish(e End) {
 	}
 	cl.requestBytes -= len(c.body)
 	if !c.buffered {
-		cl.returnConnWindow(int(c.bodyOffset + int64(len(c.body)) - c.returnedOffset))
+		cl.returnConnWindow(int(c.bodyOffset + int64(len(c.body)) - c.creditedOffset))
 	}
 	cl.responseBytes -= len(c.response) - c.responseSent
 	c.response, c.responseSent = c.response[:0], 0
@@ -344,7 +344,7 @@ func (c *Call) finish(e End) {
 	cl.removeStream(c, closedByBoth)
 }
 
-// lateDataTimeout is how long a client may go on sending its request after the response is complete.
+// lateDataTimeout is how long awaitLateData lets a client go on sending after the response is complete.
 const lateDataTimeout = 10 * time.Second
 
 // cancel ends the call after its stream was removed: the client has reset it, or is gone.

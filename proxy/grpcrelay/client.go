@@ -22,13 +22,13 @@ type Client struct {
 	responseBytes   int
 	drain           drainState
 	drainDeadline   int64
-	floodGuard      abuse            // Closes the connection if overhead frames, such as PING, far outnumber the frames of calls.
+	floodGuard      floodCounter     // Detects floods of overhead frames, such as PING.
 	recentlyClosed  [64]closedStream // A ring buffer; closedCount selects the next entry.
 	closedCount     int
 
-	// For handing the connection over to the next process in an upgrade; see handover.go.
+	// An upgrade hands the connection to the next process once no call is open, so new calls are held back; see handover.go.
 	held            heldFrames
-	hasStreamingRPC bool
+	hasStreamingRPC bool          // An open call might never end.
 	heldDelay       time.Duration // How long the current frame was held back. It shortens a new call's deadline.
 }
 
@@ -36,7 +36,7 @@ type Client struct {
 func (g *Group) Client(w Writer) *Client {
 	cl := g.newClient(w)
 	cl.announceStreamWindow()
-	if more := g.options.ConnWindow - initialWindow; more > 0 {
+	if more := g.options.ConnWindow - defaultWindow; more > 0 {
 		cl.out = appendWindowUpdate(cl.out, 0, int64(more))
 	}
 	return cl
@@ -51,7 +51,7 @@ func (g *Group) newClient(w Writer) *Client {
 
 func (cl *Client) announceStreamWindow() {
 	cl.markDirty()
-	cl.out = appendFrameHeader(cl.out, 6, frameSettings, 0, 0)
+	cl.out = appendFrameHeader(cl.out, settingSize, frameSettings, noFlags, connStreamID)
 	cl.out = appendSetting(cl.out, settingInitialWindowSize, uint32(cl.group.options.StreamWindow))
 }
 
@@ -109,7 +109,7 @@ func (cl *Client) handleFrame(f frame) error {
 		if cl.windowGrew {
 			cl.windowGrew = false
 			for _, c := range sortedStreams(cl.streams) {
-				c.pump(allFrames)
+				c.pump(allFrames) // Sends queued response data.
 			}
 		}
 	case frameGoAway:
@@ -172,10 +172,10 @@ func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	if !fits {
 		c.updateCharge() // The call is refused below, but holds its memory until then.
 	}
-	if h.buffered == bufferingUnknown { // Calls with equal headers can share h, which caches both options' results.
-		h.buffered, h.needsHeader = bufferingNo, g.options.NeedsHeader != nil && g.options.NeedsHeader(h.path)
+	if h.buffering == bufferingUnknown { // Calls can share h, so it caches the results of the two callbacks below.
+		h.buffering, h.needsResponseHeader = bufferingNo, g.options.NeedsHeader != nil && g.options.NeedsHeader(h.path)
 		if g.options.Buffered != nil && g.options.Buffered(h.path) {
-			h.buffered = bufferingYes
+			h.buffering = bufferingYes
 		}
 	}
 	switch {
@@ -193,14 +193,14 @@ func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	if !c.admit() {
 		return
 	}
-	c.buffered = h.buffered == bufferingYes && c.destination == nil
+	c.buffered = h.buffering == bufferingYes && c.destination == nil
 	switch {
 	case len(cl.streams) > g.options.MaxCalls:
 		c.refusal = status{codes.ResourceExhausted, "this connection has too many calls"}
 	case !fits:
 		c.refusal = c.refuseForBudget()
 	}
-	// The handler may respond to a refused buffered call, and needs the beginning of the request for that. So such a call waits for DATA.
+	// A buffered call over these limits waits for DATA, from which the handler may choose a fallback response.
 	if c.refusal.text != "" && (!c.buffered || endStream) {
 		c.respondWithStatus(c.refusal)
 		return
@@ -288,7 +288,7 @@ func (cl *Client) handleData(f frame) error {
 		cl.returnConnWindow(len(f.body))
 		return streamError{f.id, codeFlowControl, "DATA exceeds the window of the stream"}
 	}
-	c.consumed += int64(size - len(f.body))
+	c.unsentCredit += int64(size - len(f.body))
 	if len(f.body) > 0 {
 		cl.floodGuard.callFrames++
 	} else if !endStream {

@@ -26,7 +26,7 @@ type conn struct {
 	dec    decoder
 
 	partial   []byte           // an incomplete frame
-	intercept func(frame) bool // If not nil, it gets each frame first, and returns true to take it; see Client.hold.
+	intercept func(frame) bool // If not nil, it returns true to hold a frame back for an upgrade; see Client.hold.
 
 	out            []byte // frames for the next flush
 	flushed        uint64 // bytes given to writer
@@ -82,7 +82,7 @@ func (c *conn) open(g *Group, w Writer, r role) {
 	*c = conn{
 		group: g, writer: w, role: r,
 		enc: newEncoder(), dec: newDecoder(g.options.MaxHeaderList, &g.interned),
-		sendWindow: initialWindow, initialWindow: initialWindow, maxFrame: maxFrame,
+		sendWindow: defaultWindow, initialWindow: defaultWindow, maxFrame: maxFrame,
 		recvWindow: int64(g.options.ConnWindow),
 	}
 }

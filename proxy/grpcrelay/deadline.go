@@ -106,7 +106,7 @@ func (c *Call) handleDue(now int64) {
 
 // expire ends a call at its deadline.
 func (c *Call) expire() {
-	c.expired = true
+	c.deadlinePassed = true
 	s := status{codes.DeadlineExceeded, "the deadline of the call has passed"}
 	c.cancelForwards(s)
 	if responseUnfinished := c.headersSent && !c.ended; responseUnfinished {

@@ -54,7 +54,7 @@ func newDecoder(limit int, interned *internedHeaders) decoder {
 	return decoder{limit: limit, interned: interned}
 }
 
-// decode decodes a complete block. After an error the connection must be closed, because the dynamic table is undefined.
+// decode decodes a complete block. After an error the connection must be closed, because HPACK's dynamic table is then undefined.
 func (d *decoder) decode(block []byte) (*Header, error) {
 	if h := d.cache[string(block)]; h != nil {
 		return h, nil
@@ -64,7 +64,7 @@ func (d *decoder) decode(block []byte) (*Header, error) {
 		d.hpack.SetMaxStringLength(maxBlockSize)
 		d.cache = make(map[string]*Header)
 	}
-	h := &Header{contentLength: unknownLength, grpcStatus: -1}
+	h := &Header{contentLength: unknownLength, grpcStatus: noGRPCStatus}
 	d.header, d.size, d.key = h, 0, d.key[:0]
 	_, err := d.hpack.Write(block)
 	if err == nil {
@@ -115,7 +115,7 @@ func (d *decoder) table() (entries []hpack.HeaderField) {
 	}
 	defer d.hpack.Close() // ends the invalid block
 	for {
-		entry, err := d.hpack.DecodeFull(appendInt(nil, 0x80, 7, uint64(staticCount+1+len(entries))))
+		entry, err := d.hpack.DecodeFull(appendInt(nil, indexedField, indexedFieldBits, uint64(staticCount+1+len(entries))))
 		if err != nil {
 			return entries
 		}
@@ -128,7 +128,7 @@ func (d *decoder) table() (entries []hpack.HeaderField) {
 func (d *decoder) restore(entries []hpack.HeaderField) error {
 	var block []byte
 	for _, f := range slices.Backward(entries) {
-		block = appendText(appendText(append(block, 0x40), f.Name), f.Value) // a literal with incremental indexing
+		block = appendText(appendText(append(block, literalWithIndexing), f.Name), f.Value)
 	}
 	_, err := d.decode(block)
 	return err

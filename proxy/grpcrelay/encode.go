@@ -65,6 +65,15 @@ const (
 	staticCount       = 61
 )
 
+// The representations of RFC 7541, section 6: the flags in the first byte, and how many of its low bits begin an integer.
+const (
+	indexedField, indexedFieldBits        = 0x80, 7
+	literalWithIndexing, withIndexingBits = 0x40, 6
+	sizeUpdate, sizeUpdateBits            = 0x20, 5
+	literalNotIndexed, notIndexedBits     = 0x00, 4
+	literalNeverIndexed                   = 0x10 // also with notIndexedBits
+)
+
 const notSensitive = false // for appendField
 
 func newEncoder() encoder { return encoder{maxSize: tableSize} }
@@ -79,26 +88,26 @@ func (e *encoder) appendBlock(b []byte, key blockKey) []byte {
 	h := key.header
 	switch key.form {
 	case formHTTPRequest, formHTTPSRequest:
-		b = append(b, 0x80|staticPost)
+		b = append(b, indexedField|staticPost)
 		if key.form == formHTTPSRequest {
-			b = append(b, 0x80|staticHTTPS)
+			b = append(b, indexedField|staticHTTPS)
 		} else {
-			b = append(b, 0x80|staticHTTP)
+			b = append(b, indexedField|staticHTTP)
 		}
 		b = e.appendField(b, ":path", key.path, notSensitive)
 		b = e.appendField(b, ":authority", key.authority, notSensitive)
 		b = e.appendField(b, "te", "trailers", notSensitive)
 	case formResponse:
-		b = append(b, 0x80|static200)
+		b = append(b, indexedField|static200)
 	case formTrailersOnly:
-		b = append(b, 0x80|static200)
+		b = append(b, indexedField|static200)
 		if !hasField(h.fields, "content-type") {
 			b = e.appendField(b, "content-type", grpcContent, notSensitive)
 		}
 	}
 	for i := range h.fields {
-		// A server's trailers-only response has pseudo-header fields and a content-type. If it is sent on as plain trailers, the client
-		// has already received a content-type, so skip this one.
+		// Keep every field, except the content-type of a trailers-only response (pseudoBits != 0) that is sent on as plain trailers. The
+		// client already has one.
 		if f := &h.fields[i]; key.form != formTrailers || h.pseudoBits == 0 || f.Name != "content-type" {
 			b = e.appendField(b, f.Name, f.Value, f.Sensitive)
 		}
@@ -117,7 +126,7 @@ func (e *encoder) appendBlock(b []byte, key blockKey) []byte {
 func (e *encoder) appendStatus(b []byte, trailersOnly bool, s status) []byte {
 	b = e.appendSizeUpdate(b)
 	if trailersOnly {
-		b = append(b, 0x80|static200)
+		b = append(b, indexedField|static200)
 		b = e.appendField(b, "content-type", grpcContent, notSensitive)
 	}
 	b = e.appendField(b, "grpc-status", codeText(s.code), notSensitive)
@@ -136,10 +145,10 @@ func (e *encoder) appendHTTPStatus(b []byte, code int) []byte {
 // appendTimeoutField appends grpc-timeout. Its value differs in every call, so it does not enter the table.
 func (*encoder) appendTimeoutField(b []byte, d time.Duration) []byte {
 	const name = "grpc-timeout"
-	b = append(b, 0, byte(len(name)))
+	b = append(b, literalNotIndexed, byte(len(name)))
 	b = append(b, name...)
 	at := len(b)
-	b = appendTimeout(append(b, 0), d)
+	b = appendTimeout(append(b, 0), d) // b[at] will hold the value's length.
 	b[at] = byte(len(b) - at - 1)
 	return b
 }
@@ -154,9 +163,9 @@ func (e *encoder) appendSizeUpdate(b []byte) []byte {
 	e.resize = false
 	if e.lowestMaxSize < e.maxSize {
 		e.evict(0)
-		b = append(b, 0x20) // size update to 0
+		b = append(b, sizeUpdate) // to 0
 	}
-	return appendInt(b, 0x20, 5, uint64(e.maxSize))
+	return appendInt(b, sizeUpdate, sizeUpdateBits, uint64(e.maxSize))
 }
 
 // setMaxSize applies the table size that the peer allows.
@@ -173,25 +182,24 @@ func (e *encoder) setMaxSize(n uint32) {
 	clear(e.cache)
 }
 
-// appendField appends a field in one of the representations of RFC 7541, section 6: indexed (0x80), a literal that enters the table (0x40),
-// a literal that does not (0x00), or a literal that must never be indexed (0x10).
 func (e *encoder) appendField(b []byte, name, value string, sensitive bool) []byte {
 	if sensitive || !isLikelyToRepeat(name, value) {
-		flags := byte(0)
+		flags := byte(literalNotIndexed)
 		if sensitive {
-			flags = 0x10
+			flags = literalNeverIndexed
 		}
-		return appendText(e.appendName(b, flags, 4, name), value)
+		return appendText(e.appendName(b, flags, notIndexedBits, name), value)
 	}
 	p := pair{name, value}
 	if n, ok := e.index[p]; ok {
-		return appendInt(b, 0x80, 7, staticCount+e.firstNumber+uint64(len(e.table))-n)
+		index := staticCount + e.firstNumber + uint64(len(e.table)) - n // The newest entry has index staticCount+1.
+		return appendInt(b, indexedField, indexedFieldBits, index)
 	}
 	size := hpack.HeaderField{Name: name, Value: value}.Size()
 	if size > e.maxSize {
-		return appendText(e.appendName(b, 0, 4, name), value)
+		return appendText(e.appendName(b, literalNotIndexed, notIndexedBits, name), value)
 	}
-	b = appendText(e.appendName(b, 0x40, 6, name), value)
+	b = appendText(e.appendName(b, literalWithIndexing, withIndexingBits, name), value)
 	e.evict(e.maxSize - size)
 	if e.index == nil {
 		e.index = make(map[pair]uint64)

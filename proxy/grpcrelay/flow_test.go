@@ -40,7 +40,7 @@ func flowRound(t *testing.T, r *rand.Rand) {
 	initial := uint32(r.IntN(3) * r.IntN(70000))
 	sides := [2]*flowSide{}
 	for i, e := range []*end{ce, pe} {
-		sides[i] = &flowSide{end: e, window: int64(o.ConnWindow), windows: map[uint32]int64{}, given: initialWindow,
+		sides[i] = &flowSide{end: e, window: int64(o.ConnWindow), windows: map[uint32]int64{}, given: defaultWindow,
 			gave: map[uint32]int64{}, data: map[uint32]*bytes.Buffer{}, ends: map[uint32]bool{}}
 		e.fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: initial})
 		e.send()

@@ -43,7 +43,7 @@ type forward struct {
 func (c *Call) Forward(p *Provider, o ForwardOptions) error {
 	slot := 0
 	switch {
-	case c.ended || c.statusDecided || c.headersSent || c.expired:
+	case c.ended || c.statusDecided || c.headersSent || c.deadlinePassed:
 		return ErrCallEnded
 	case p.FreeStreams() == 0:
 		return ErrNotReady
@@ -123,7 +123,7 @@ func (f *forward) pump(oneFrame bool) {
 		p.sendData(f.id, c.body[at:at+int64(n)], flags)
 		f.sent += int64(n)
 		f.sendWindow -= int64(n)
-		c.requestSent(f)
+		c.requestBytesSent(f)
 		if oneFrame && n < left {
 			p.enqueue(f)
 			return

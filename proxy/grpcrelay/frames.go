@@ -38,12 +38,14 @@ const (
 const (
 	preface             = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 	frameHeaderSize     = 9
+	settingSize         = 6
+	connStreamID        = 0
 	maxFrame            = 16384 // the minimum that every peer must accept, and our own limit
 	minFrameSizeSetting = maxFrame
 	maxFrameSizeSetting = 1<<24 - 1
 	maxWindow           = 1<<31 - 1
 	maxStreamID         = 1<<31 - 1
-	initialWindow       = 65535 // before any SETTINGS or WINDOW_UPDATE
+	defaultWindow       = 65535 // before any SETTINGS or WINDOW_UPDATE
 )
 
 // frame is a complete received frame. Its body is valid only until the next frame is parsed.

@@ -93,7 +93,7 @@ func fuzzGroup(t testing.TB, does []byte) (*ledger, *end, *Client, [2]*end) {
 	l := &ledger{t: t, calls: map[*Call]int{}, does: does}
 	g := NewGroup(Options{
 		Handler: l, Buffered: func(path string) bool { return path == hookPath },
-		StreamWindow: initialWindow, ConnWindow: 2 * initialWindow, MaxCalls: 8, RetryBuffer: 100, SendBuffer: 2000, MaxResponse: 3000, MaxRequest: 3000,
+		StreamWindow: defaultWindow, ConnWindow: 2 * defaultWindow, MaxCalls: 8, RetryBuffer: 100, SendBuffer: 2000, MaxResponse: 3000, MaxRequest: 3000,
 	})
 	client, cl := aClient(t, g)
 	var ends [2]*end

@@ -75,8 +75,7 @@ func (cl *Client) reportTooLarge(authority, path string) {
 	}
 }
 
-// Repeats reports whether h is small, and later calls with the same fields will probably get the same *Header. If so, a gate can cache its
-// decision under h.
+// Repeats reports whether the pointer h is a good key for caching a gate's decision: h is small, and later calls will probably share it.
 func (h *Header) Repeats() bool {
 	const small = 1 << 10
 	return h.shared && h.size <= small
@@ -123,16 +122,16 @@ func (h *Header) With(fields forwarded.Edits) *Header {
 	return h
 }
 
-// edited returns a changed copy.
+// edited returns a changed copy. An empty path keeps h's.
 func (h *Header) edited(edits forwarded.Edits, path string) *Header {
 	out := *h
 	out.shared = false
 	if path != "" {
-		out.path, out.buffered = path, bufferingUnknown
+		out.path, out.buffering = path, bufferingUnknown // The cached choice was for the old path.
 	}
 	isReplaced := func(f hpack.HeaderField) bool { return edits.Replace(f.Name) }
 	out.fields = slices.DeleteFunc(slices.Clone(h.fields), isReplaced)
-	for name, value := range edits.Added {
+	for name, value := range edits.Added { // an iterator
 		out.fields = append(out.fields, hpack.HeaderField{Name: strings.ToLower(name), Value: value})
 	}
 	return &out

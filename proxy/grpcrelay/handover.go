@@ -23,7 +23,7 @@ type SavedClient struct {
 	SendStreamWindow int64 // The window of new streams, granted by the client.
 	RecvWindow       int64 // The window of the connection, granted to the client.
 	RecvStreamWindow int   // The window of new streams, granted to the client.
-	Consumed         int64 // received, but not yet returned with WINDOW_UPDATE
+	Consumed         int64 // DATA bytes for which the client is still owed a WINDOW_UPDATE.
 
 	// DecoderTable is the dynamic table for the client's header blocks, newest entry first.
 	DecoderTable []hpack.HeaderField
@@ -67,7 +67,7 @@ const (
 // heldFrames are the frames of new calls that wait for a handover.
 type heldFrames struct {
 	frames []byte
-	since  int64 // when the first frame arrived
+	since  int64 // Group.now when the first frame arrived
 }
 
 // PrepareHandover holds back new calls, so that open calls finish and [Client.HandoverState] becomes HandoverReady. It lasts until
@@ -93,7 +93,7 @@ func (cl *Client) CancelHandover() {
 
 // HandedOver forgets a connection that another process serves from now on. Nothing is sent.
 func (cl *Client) HandedOver() {
-	cl.drain = drainClosing // So that ClosedByPeer is false.
+	cl.drain = drainClosing // Otherwise the end would count as the client's close.
 	cl.Ended(errHandedOver)
 }
 
@@ -119,7 +119,7 @@ func (cl *Client) handoverStep() {
 	for _, c := range cl.streams {
 		age := time.Duration(cl.group.now() - c.startedAt)
 		if timeout := time.Duration(c.deadline - c.startedAt); c.deadline != 0 && timeout <= maxAwaitedTimeout {
-			// A held call first waits for c, and may then take as long as c. Both must fit into 90 % of its timeout, so c gets 45 %.
+			// A held call like c waits for c, and then takes as long again. That must fit into 90 % of the timeout, so c gets 45 %.
 			slow = slow || age > min(timeout*9/20, maxHold)
 		} else if age > streamingAge {
 			slow, cl.hasStreamingRPC = true, true
@@ -205,7 +205,7 @@ func (g *Group) RestoreClient(w Writer, s SavedClient) *Client {
 	if err := cl.dec.restore(s.DecoderTable); err != nil {
 		cl.fail(err)
 	}
-	if s.Preface < 0 { // No version saves that, and Receive would read outside the preface.
+	if s.Preface < 0 { // Corrupt state: Receive would read outside the preface.
 		cl.fail(errors.New("the saved position in the connection preface is negative"))
 	}
 	return cl

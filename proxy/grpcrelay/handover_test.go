@@ -123,7 +123,7 @@ func TestWindowsAndStreamIDsSurviveAHandover(t *testing.T) {
 	client.send()
 	wantReply(t, client.stream(7), "12345")
 	cl.PrepareHandover()
-	const large = 2 * initialWindow
+	const large = 2 * defaultWindow
 	handOver(t, client, cl, &handler{call: func(c *Call) { c.Reply(make([]byte, large)) }})
 
 	client.request(9, "")
@@ -133,7 +133,7 @@ func TestWindowsAndStreamIDsSurviveAHandover(t *testing.T) {
 	}
 	client.fr.WriteWindowUpdate(9, large)
 	client.send()
-	if n, want := len(client.stream(9).data), initialWindow-100-len(framed("12345")); n != want {
+	if n, want := len(client.stream(9).data), defaultWindow-100-len(framed("12345")); n != want {
 		t.Errorf("%d more bytes, but the window of the connection has %d left", n, want)
 	}
 	client.request(5, "")

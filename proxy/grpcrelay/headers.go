@@ -26,16 +26,16 @@ type Header struct {
 	isGRPC                  bool  // from content-type
 	acceptsCompression      bool  // from grpc-accept-encoding
 
-	size            int    // The size of all fields, as in RFC 7541 section 4.1.
-	pseudoBits      uint8  // The pseudo-header fields that are present: pseudoMethod and so on.
-	hasRegularField bool   // not a pseudo-header
-	hasProxyFields  bool   // such as x-forwarded-for
-	shared          bool   // the block repeats, so its encoding is worth caching
-	tooLarge        bool   // It exceeds Options.MaxHeaderList, and the excess fields were dropped.
-	malformed       string // why the block is malformed, or ""
-	unsupported     string // why a well-formed request cannot be served, or ""
-	buffered        buffering
-	needsHeader     bool // caches the result of Options.NeedsHeader, once buffered is known
+	size                int    // The size of all fields, as in RFC 7541 section 4.1.
+	pseudoBits          uint8  // The pseudo-header fields that are present: pseudoMethod and so on.
+	hasRegularField     bool   // not a pseudo-header
+	hasProxyFields      bool   // such as x-forwarded-for
+	shared              bool   // the block repeats, so its encoding is worth caching
+	tooLarge            bool   // It exceeds Options.MaxHeaderList, and the excess fields were dropped.
+	malformed           string // why the block is malformed, or ""
+	unsupported         string // why a well-formed request cannot be served, or ""
+	buffering           buffering
+	needsResponseHeader bool // caches the result of Options.NeedsHeader, once buffering is known
 }
 
 // buffering caches the result of Options.Buffered.
@@ -61,7 +61,7 @@ const (
 // NewHeader makes a header for [Provider.Call], which may be used for any number of calls. Names must be lower case, and
 // the values of -bin fields must be in base64.
 func NewHeader(path string, fields ...hpack.HeaderField) *Header {
-	h := &Header{method: "POST", path: path, contentLength: unknownLength, grpcStatus: -1, isGRPC: true, shared: true}
+	h := &Header{method: "POST", path: path, contentLength: unknownLength, grpcStatus: noGRPCStatus, isGRPC: true, shared: true}
 	if !hasField(fields, "content-type") {
 		h.fields = append(h.fields, hpack.HeaderField{Name: "content-type", Value: grpcContent})
 	}
@@ -72,6 +72,8 @@ func NewHeader(path string, fields ...hpack.HeaderField) *Header {
 const grpcContent = "application/grpc"
 
 const unknownLength = -1 // No content-length.
+
+const noGRPCStatus = -1
 
 func (h *Header) hasGRPCStatus() bool { return h.grpcStatus >= 0 }
 

@@ -81,8 +81,8 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.MaxResets, 2*o.MaxCalls)
 	setDefault(&o.PingAfter, 10*time.Second)
 	setDefault(&o.PingTimeout, 10*time.Second)
-	o.StreamWindow = max(o.StreamWindow, initialWindow)
-	o.ConnWindow = max(o.ConnWindow, initialWindow)
+	o.StreamWindow = max(o.StreamWindow, defaultWindow)
+	o.ConnWindow = max(o.ConnWindow, defaultWindow)
 	return o
 }
 

@@ -8,13 +8,13 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Provider is an HTTP/2 connection to a gRPC server, which is also called provider or endpoint. Each of its streams is a [forward], one
-// attempt of a call. The event loop calls Receive, Resume and Ended. Times are in nanoseconds, like Group.now.
+// Provider is an HTTP/2 connection to a provider: a gRPC server, "the endpoint" in error texts. Each stream is a [forward], one attempt of
+// a call. The event loop calls Receive, Resume and Ended. Times are in nanoseconds, like Group.now.
 type Provider struct {
 	conn
 	o          ProviderOptions
 	streams    map[uint32]*forward
-	ownCalls   int // How many streams belong to an OwnCall.
+	ownCalls   int // Open calls that mqedge itself has made.
 	nextID     uint32
 	maxStreams uint32
 	openedAt   int64
@@ -46,12 +46,12 @@ var ErrGoAway = errors.New("grpcrelay: the connection was closed with GOAWAY")
 var ErrUnresponsive = errors.New("the endpoint did not acknowledge a PING")
 
 // An unacknowledged PING stops new calls after Options.PingTimeout, and fails the open calls after pingFailAfter. That is long, because a
-// single-threaded server cannot answer while it computes. With the default PingAfter, it adds up to the 60 s of nginx's grpc_read_timeout.
+// single-threaded server cannot answer while it computes. The default PingAfter (10 s) plus this equals nginx's grpc_read_timeout.
 const pingFailAfter = 50 * time.Second
 
 func (g *Group) providerStreamWindow() int { return g.options.StreamWindow / 2 }
 
-// Provider adds a dialled connection to the group.
+// Provider creates a Provider for a dialled connection, and adds it to the group.
 func (g *Group) Provider(w Writer, o ProviderOptions) *Provider {
 	p := &Provider{
 		o: o, streams: make(map[uint32]*forward), nextID: 1, maxStreams: maxStreamID,
@@ -61,10 +61,10 @@ func (g *Group) Provider(w Writer, o ProviderOptions) *Provider {
 	g.providers[p] = struct{}{}
 	p.markDirty()
 	p.out = append(p.out, preface...)
-	p.out = appendFrameHeader(p.out, 12, frameSettings, 0, 0)
+	p.out = appendFrameHeader(p.out, 2*settingSize, frameSettings, noFlags, connStreamID)
 	p.out = appendSetting(p.out, settingEnablePush, 0)
 	p.out = appendSetting(p.out, settingInitialWindowSize, uint32(g.providerStreamWindow()))
-	if more := g.options.ConnWindow - initialWindow; more > 0 {
+	if more := g.options.ConnWindow - defaultWindow; more > 0 {
 		p.out = appendWindowUpdate(p.out, 0, int64(more))
 	}
 	return p
@@ -124,14 +124,14 @@ func (p *Provider) closeIfIdle() {
 	}
 }
 
-func (p *Provider) openStream(f *forward) {
+func (p *Provider) openStream(fwd *forward) {
 	if len(p.streams) == 0 {
 		p.lastReceived = p.group.now() // silence counts from here
 	}
-	f.id = p.nextID
+	fwd.id = p.nextID
 	p.nextID += 2
-	p.streams[f.id] = f
-	if f.call.isOwnCall() {
+	p.streams[fwd.id] = fwd
+	if fwd.call.isOwnCall() {
 		p.ownCalls++
 	}
 	if p.nextID > maxStreamID-2 {
@@ -186,8 +186,8 @@ func (p *Provider) handleFrame(f frame) error {
 	case frameSettings:
 		if p.windowGrew {
 			p.windowGrew = false
-			for _, s := range sortedStreams(p.streams) {
-				s.pump(allFrames)
+			for _, fwd := range sortedStreams(p.streams) {
+				fwd.pump(allFrames)
 			}
 		}
 		if f.flags&flagAck == 0 {
@@ -210,12 +210,12 @@ func (p *Provider) handleHeaders(f frame) error {
 	if err != nil {
 		return err
 	}
-	s, err := p.stream(f)
-	if s == nil {
+	fwd, err := p.stream(f)
+	if fwd == nil {
 		return err
 	}
 	p.pings = 0
-	s.handleHeaders(h, f.flags&flagEndStream != 0)
+	fwd.handleHeaders(h, f.flags&flagEndStream != 0)
 	return nil
 }
 
@@ -230,12 +230,12 @@ func (p *Provider) handleData(f frame) error {
 	// Return the connection's window at once, so that one client that does not read does not hold up the others.
 	// Options.MaxResponseBytes and the windows of streams bound the memory.
 	p.returnConnWindow(size)
-	s, err := p.stream(f)
-	if s == nil {
+	fwd, err := p.stream(f)
+	if fwd == nil {
 		return err
 	}
 	p.pings = 0
-	s.handleData(f.body, size, f.flags&flagEndStream != 0)
+	fwd.handleData(f.body, size, f.flags&flagEndStream != 0)
 	return nil
 }
 
@@ -243,17 +243,18 @@ func (p *Provider) handleReset(f frame) error {
 	if len(f.body) != 4 {
 		return connError{codeFrameSize, "RST_STREAM must have 4 bytes"}
 	}
-	s, err := p.stream(f)
-	if s == nil {
+	fwd, err := p.stream(f)
+	if fwd == nil {
 		return err
 	}
 	code := errorCode(binary.BigEndian.Uint32(f.body))
 	st := fromReset(code)
-	if code == codeCancel && s.sentDeadline != 0 && p.group.now()+wheelTick >= s.sentDeadline { // The server has probably timed the call out.
-		st.code = codes.DeadlineExceeded
+	if code == codeCancel && fwd.sentDeadline != 0 && p.group.now()+wheelTick >= fwd.sentDeadline {
+		st.code = codes.DeadlineExceeded // The server has probably timed the call out.
 	}
-	s.responseEnded, s.requestEnded = true, true // the stream is closed, so it cannot be reset
-	s.finish(Outcome{Code: st.code, Text: st.text, Unprocessed: code == codeRefusedStream}, nil)
+	fwd.responseEnded, fwd.requestEnded = true, true // the stream is closed, so it cannot be reset
+	// nil stands for no trailers.
+	fwd.finish(Outcome{Code: st.code, Text: st.text, Unprocessed: code == codeRefusedStream}, nil)
 	return nil
 }
 
@@ -261,18 +262,18 @@ func (p *Provider) handleWindowUpdate(f frame) error {
 	if f.id == 0 {
 		return nil
 	}
-	s, err := p.stream(f)
-	if s == nil {
+	fwd, err := p.stream(f)
+	if fwd == nil {
 		return err
 	}
 	n := int64(binary.BigEndian.Uint32(f.body) & maxWindow)
 	if n == 0 {
 		return streamError{f.id, codeProtocol, "the increment of WINDOW_UPDATE is 0"}
 	}
-	if s.sendWindow += n; s.sendWindow > maxWindow {
+	if fwd.sendWindow += n; fwd.sendWindow > maxWindow {
 		return streamError{f.id, codeFlowControl, "the window of the stream overflows"}
 	}
-	s.pump(allFrames)
+	fwd.pump(allFrames)
 	return nil
 }
 
@@ -286,10 +287,10 @@ func (p *Provider) handleGoAway(f frame) error {
 	if first {
 		p.changed()
 	}
-	for _, s := range sortedStreams(p.streams) {
-		if s.id > lastProcessed {
-			s.responseEnded, s.requestEnded = true, true
-			s.finish(Outcome{Code: codes.Unavailable, Text: "the endpoint is closing the connection (GOAWAY)", Unprocessed: true}, nil)
+	for _, fwd := range sortedStreams(p.streams) {
+		if fwd.id > lastProcessed {
+			fwd.responseEnded, fwd.requestEnded = true, true
+			fwd.finish(Outcome{Code: codes.Unavailable, Text: "the endpoint is closing the connection (GOAWAY)", Unprocessed: true}, nil)
 		}
 	}
 	p.closeIfIdle()
@@ -303,8 +304,8 @@ func (p *Provider) applySetting(key uint16, value uint32) error {
 	case settingInitialWindowSize:
 		delta := int64(value) - p.initialWindow
 		p.initialWindow = int64(value)
-		for _, s := range p.streams {
-			if s.sendWindow += delta; s.sendWindow > maxWindow {
+		for _, fwd := range p.streams {
+			if fwd.sendWindow += delta; fwd.sendWindow > maxWindow {
 				return connError{codeFlowControl, "the window of a stream overflows"}
 			}
 		}
@@ -315,19 +316,19 @@ func (p *Provider) applySetting(key uint16, value uint32) error {
 
 // streamFailed resets a stream after a protocol error of the provider.
 func (p *Provider) streamFailed(e streamError) {
-	if f := p.streams[e.id]; f != nil {
-		f.fail(status{codes.Internal, "the endpoint violated HTTP/2: " + e.text}, e.code)
+	if fwd := p.streams[e.id]; fwd != nil {
+		fwd.fail(status{codes.Internal, "the endpoint violated HTTP/2: " + e.text}, e.code)
 	}
 }
 
-func (p *Provider) lastStreamID() uint32 { return 0 }
+func (p *Provider) lastStreamID() uint32 { return 0 } // For GOAWAY: a server opens no streams.
 
 func (p *Provider) closeStreams() {
 	delete(p.group.providers, p)
 	text := "the connection to the endpoint was lost"
-	for _, f := range sortedStreams(p.streams) {
-		f.responseEnded, f.requestEnded = true, true
-		f.finish(Outcome{Code: codes.Unavailable, Text: text}, nil)
+	for _, fwd := range sortedStreams(p.streams) {
+		fwd.responseEnded, fwd.requestEnded = true, true
+		fwd.finish(Outcome{Code: codes.Unavailable, Text: text}, nil)
 	}
 	p.changed()
 }
@@ -339,7 +340,7 @@ func (p *Provider) sweep() {
 	if p.closed {
 		return
 	}
-	const rarePingInterval = int64(5*time.Minute + 10*time.Second)
+	const rarePingInterval = int64(5*time.Minute + 10*time.Second) // grpc-go's default minimum is 5 minutes.
 	silent := len(p.streams) > 0 && now-p.lastReceived > pingAfter
 	mayPing := p.pings < 2 || now-p.pingAt > rarePingInterval
 	switch {

@@ -13,7 +13,7 @@ import (
 // call returns them only for bytes that it has passed on, so a slow provider slows the client down.
 
 func (c *Call) handleData(b []byte, endStream bool) error {
-	if hasContentLength := c.missingBytes >= 0; hasContentLength {
+	if hasContentLength := c.missingBytes >= 0; hasContentLength { // Without one, missingBytes is -1.
 		if c.missingBytes -= int64(len(b)); c.missingBytes < 0 || endStream && c.missingBytes > 0 {
 			c.client.returnConnWindow(len(b))
 			return streamError{c.id, codeProtocol, "the length of the body differs from content-length"}
@@ -48,8 +48,8 @@ func (c *Call) endRequest() {
 	}
 }
 
-// truncatedSize limits how much of a refused request is kept. The handler reads the first fields of an EMQX hook call from it, so it fits
-// the longest MQTT topic. The handler may get much less, because it is called as soon as a frame exceeds a limit.
+// truncatedSize limits how much of a refused request is kept, from which the handler may choose a fallback response. It fits the first
+// fields of a hook call with the longest MQTT topic. The handler may get much less, because it is called once a frame exceeds a limit.
 const truncatedSize = 80 << 10
 
 // bufferRequest collects a request, and calls the handler when it is complete or refused. The client's windows are returned at once, so
@@ -58,12 +58,12 @@ func (c *Call) bufferRequest(b []byte, endStream bool) {
 	cl := c.client
 	c.requestEnded = endStream
 	switch {
-	case c.refusal.text != "": // The call is already refused.
+	case c.refusal.text != "": // Already refused.
 	case len(c.body)+len(b) > c.group.options.MaxRequest: // per message
 		c.refusal = status{codes.ResourceExhausted, "the message is too large"}
 	case cl.requestBytes+len(b) > c.group.options.MaxRequestBytes: // per connection
 		c.refusal = status{codes.ResourceExhausted, "too many requests are waiting"}
-	case !c.appendIfFits(&c.body, b, noExemption):
+	case !c.appendIfFits(&c.body, b, noExemption): // the process's memory budget
 		c.refusal = c.refuseForBudget()
 	}
 	switch {
@@ -97,7 +97,7 @@ func (c *Call) bufferRequest(b []byte, endStream bool) {
 
 // passRequest sends a part of a request to the provider as far as its windows allow, and queues the rest.
 func (c *Call) passRequest(b []byte) {
-	f, o := c.forwards[0], &c.group.options
+	f, o := c.forwards[0], &c.group.options // f is a streamed call's one attempt at a provider, or nil.
 	// Fast path: skip copying b to c.body if no retry will need it, nothing is queued before it, and the windows allow all of it.
 	if n := len(b); f != nil && n > 0 && !c.replayable && len(c.body) == 0 && !f.waiting &&
 		int64(n) <= f.sendWindow && n <= f.provider.sendCapacity() {
@@ -109,7 +109,7 @@ func (c *Call) passRequest(b []byte) {
 		f.sent += int64(n)
 		f.sendWindow -= int64(n)
 		c.bodyOffset = f.sent
-		c.requestSent(f)
+		c.requestBytesSent(f)
 		return
 	}
 	if !c.appendIfFits(&c.body, b, noExemption) {
@@ -135,13 +135,13 @@ func (c *Call) passRequest(b []byte) {
 	}
 }
 
-// requestSent returns the client's windows for the bytes that f has sent, unless an earlier attempt has done so.
-func (c *Call) requestSent(f *forward) {
+// requestBytesSent lets the client send as many more bytes as f has passed on, unless an earlier attempt has done so.
+func (c *Call) requestBytesSent(f *forward) {
 	if c.isOwnCall() || c.buffered {
 		return
 	}
-	if n := f.sent - c.returnedOffset; n > 0 {
-		c.returnedOffset = f.sent
+	if n := f.sent - c.creditedOffset; n > 0 {
+		c.creditedOffset = f.sent
 		c.returnStreamWindow(int(n))
 		c.client.returnConnWindow(int(n))
 	}
@@ -164,13 +164,13 @@ func (c *Call) discardSent(f *forward) {
 
 // returnStreamWindow lets the client send n more bytes on the stream. Small amounts are batched into one WINDOW_UPDATE.
 func (c *Call) returnStreamWindow(n int) {
-	c.consumed += int64(n)
+	c.unsentCredit += int64(n)
 	cl := c.client
-	if c.requestEnded || c.consumed < int64(c.group.options.StreamWindow)/4 || cl.closed {
+	if c.requestEnded || c.unsentCredit < int64(c.group.options.StreamWindow)/4 || cl.closed {
 		return
 	}
 	cl.markDirty()
-	cl.out = appendWindowUpdate(cl.out, c.id, c.consumed)
-	c.recvWindow += c.consumed
-	c.consumed = 0
+	cl.out = appendWindowUpdate(cl.out, c.id, c.unsentCredit)
+	c.recvWindow += c.unsentCredit
+	c.unsentCredit = 0
 }

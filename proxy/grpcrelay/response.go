@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// This file reads the response of a gRPC server (a provider or endpoint) to a [forward], which is one attempt of a call. If the call
+// This file reads the response of a provider (a gRPC server) to a [forward], which is one attempt of a call. If the call
 // is [Call.Buffered], the response is collected and validated. Otherwise it is passed on to the client as it arrives.
 
 // handleHeaders handles the response header, the trailers, or a trailers-only response.
@@ -86,7 +86,7 @@ func (c *Call) passData(f *forward, b []byte) {
 	// Fast path: nothing is queued before b, and the windows allow all of it.
 	if n := len(b); n > 0 && len(c.response) == 0 && !c.waiting && int64(n) <= c.sendWindow && n <= cl.sendCapacity() {
 		cl.sendData(c.id, b, noFlags)
-		cl.floodGuard.callFrames++
+		cl.floodGuard.callFrames++ // Allows the client more overhead frames.
 		c.sendWindow -= int64(n)
 		f.returnStreamWindow(n)
 		return

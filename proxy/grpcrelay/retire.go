@@ -11,8 +11,8 @@ const (
 	retireAfterID = (maxStreamID + 1) / 8 * 7
 	// retireInterval is the minimum time between two retirements. It exceeds the 5 s that EMQX up to 5.8.8 takes to reconnect.
 	retireInterval = int64(6 * time.Second)
-	// A connection is preferably retired after it has been idle for minPause. After maxRetirePauseWait, any idle moment will do.
-	maxRetirePauseWait = int64(5 * time.Second)
+	// A connection is preferably retired after it has been idle for minPause. After maxWaitForIdle, any idle moment will do.
+	maxWaitForIdle = int64(5 * time.Second)
 )
 
 // agedClients has the connections that will soon run out of stream IDs, and retires (closes) them one at a time.
@@ -39,7 +39,7 @@ func (a *agedClients) retireOne(now int64) {
 	}
 	for cl, since := range a.since {
 		paused := now-cl.idleSince >= minPause
-		overdue := now-max(since, a.nextRetire) >= maxRetirePauseWait
+		overdue := now-max(since, a.nextRetire) >= maxWaitForIdle
 		if cl.mayRetire() && (paused || overdue) {
 			a.nextRetire = now + retireInterval
 			cl.announceClose(now)

@@ -37,7 +37,7 @@ func (cl *Client) streamFailed(e streamError) {
 		cl.removeStream(c, closedByUs)
 		c.cancel()
 	}
-	if e.id%2 == 1 {
+	if e.id%2 == 1 { // Clients' streams have odd IDs.
 		cl.highestStreamID = max(cl.highestStreamID, e.id)
 	}
 	cl.recordClosed(e.id, closedByUs)
@@ -72,7 +72,7 @@ func (cl *Client) recordClosed(id uint32, reason closeReason) {
 	cl.closedCount++
 }
 
-// closeReasonOf returns how a stream was closed. If it has several entries, the highest reason counts.
+// closeReasonOf returns how a stream was closed. If mqedge has reset a closed stream, closedByUs wins as the highest value.
 func (cl *Client) closeReasonOf(id uint32) closeReason {
 	reason := neverOpen
 	for _, r := range cl.recentlyClosed {
@@ -89,7 +89,8 @@ func (cl *Client) closeStreams() {
 		cl.group.stats.Faults++
 	}
 	if cl.err == errBlockTooLarge || cl.err == errFieldTooLarge {
-		cl.reportTooLarge("", "")
+		const unknownAuthority, unknownPath = "", ""
+		cl.reportTooLarge(unknownAuthority, unknownPath)
 	}
 	delete(cl.group.clients, cl)
 	delete(cl.group.draining, cl)
