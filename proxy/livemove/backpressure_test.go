@@ -19,7 +19,7 @@ func TestAClientThatTakesNothingGetsTimeUntilItsIdleTimeout(t *testing.T) {
 		getsTimeAfter := func(d, idle time.Duration) bool {
 			time.Sleep(d)
 			p.observe(client)
-			return p.hasDelayedNodes(idle)
+			return p.grantExtension(idle)
 		}
 		if !getsTimeAfter(59*time.Second, time.Minute) {
 			t.Error("it has timed out early")

@@ -18,42 +18,42 @@ const (
 	starting  stage = iota // The streams are being added.
 	aligning               // Each direction is relayed up to its next packet boundary.
 	moving                 // The state machine decides where bytes go.
-	rejoining              // The driver relays between the client and one node, until the relay can take them back.
+	rejoining              // The driver forwards between the client and one node, until they can be joined as a pair again.
 	ending                 // The streams are being closed.
 	over
 )
 
 // driver does the I/O of a live move, which moves a connected client to another EMQX node.
 //
-// Normally the relay forwards between the client and its node (the relay's "upstream"), as a pair. The driver splits that pair, and handles
+// Normally the relay forwards between the client and its node ("upstream" or "server"), as a pair. The driver splits that pair, and handles
 // three streams, called legs: the client, the old node and the new node. A state machine, [takeover.Move], decides where their bytes go.
 // Logging in at other nodes blocks, so a separate goroutine does that. It is called the [search].
 //
 // The driver's methods run as events of one [relay.Group], and so never overlap. The legs only buffer what they receive. step processes
 // those bytes at the end of each iteration of the event loop.
 type driver struct {
-	*Move // The options, follower and context, shared with the search.
+	*Move // The whole attempt, shared with the search. Its follower tracks packet boundaries.
 
 	group     relay.Group
-	savedPair relay.Saved // The pair's byte counts and timeouts, from when it was split.
+	pairState relay.Saved // The pair's byte counts and timeouts, from when it was split.
 	machine   *takeover.Move
 	stage     stage
 	began     time.Time
 	deadline  time.Time // When the current stage times out, or the state machine gets its next tick.
 
-	searchWaiter chan<- string // Set while the search waits for permission to send CONNECT; see notifySearch.
-	rescueWill   chan struct{} // Closed to make the search publish a will that the new node may have lost.
-	rescuingWill bool          // rescueWill has been closed.
+	searchWaiter   chan<- string // Set while the search waits for permission to send CONNECT; see notifySearch.
+	rescueSignal   chan struct{} // Closed to make the search publish a will that the new node may have lost.
+	rescueSignaled bool
 
 	searchEnded bool // No login is in flight, and none will begin.
-	panicked    bool // The state machine, the [Follower] and the [Rewriters] are not used any more.
+	panicked    bool // The state machine and other code that parses packets must not run any more.
 
 	pressure backpressure
 
-	legs        [3]*leg // by takeover.Peer
-	currentNode *leg    // the node that serves the client
-	result      served.MoveResult
-	end         relay.Result // why the connection ends
+	legs          [3]*leg // by takeover.Peer
+	currentNode   *leg    // the node that serves the client
+	moveResult    served.MoveResult
+	connectionEnd relay.Result
 }
 
 // Error says in the access log why a live move has ended a connection.
@@ -63,7 +63,7 @@ func (e Error) Error() string { return "the live move failed: " + takeover.Reaso
 
 // startDriver takes over the sockets of a detached pair. detached.CanSplit must be true.
 func startDriver(m *Move, detached *relay.Detached) *driver {
-	d := &driver{Move: m, began: time.Now(), pressure: backpressure{lastActive: time.Now()}, rescueWill: make(chan struct{})}
+	d := &driver{Move: m, began: time.Now(), pressure: backpressure{lastActive: time.Now()}, rescueSignal: make(chan struct{})}
 	for peer := range d.legs {
 		d.legs[peer] = d.newLeg(takeover.Peer(peer))
 	}
@@ -71,15 +71,15 @@ func startDriver(m *Move, detached *relay.Detached) *driver {
 	d.group = m.options.Relay.NewGroup(relay.GroupOptions{
 		Loop: detached.Saved.Loop,
 		Turn: func() { d.abandonOnPanic(d.step) },
-		Tick: func() {}, // Each tick causes a Turn, so that step notices deadlines.
+		Tick: func() {}, // Each of the relay's ticks causes a Turn, so that step notices deadlines.
 	})
-	d.savedPair = detached.Split(d.group, d.legs[takeover.Client].begin, d.currentNode.begin)
+	d.pairState = detached.Split(d.group, d.legs[takeover.Client].begin, d.currentNode.begin)
 	d.post(func() { d.enter(aligning) })
 	return d
 }
 
-// add makes a leg of the node that has taken the session over. It is called from outside the group.
-func (d *driver) add(e *reach.Endpoint) error {
+// addNewNode starts the leg to the node that has taken the session over. It is called from outside the group.
+func (d *driver) addNewNode(e *reach.Endpoint) error {
 	return d.group.Add(e.Conn, func(s relay.Stream) relay.Handler {
 		l := d.legs[takeover.New]
 		l.endpoint = *e
@@ -102,7 +102,7 @@ func (d *driver) post(f func()) {
 }
 
 func (d *driver) abandonOnPanic(f func()) {
-	if !d.closeOnPanic(f) {
+	if noPanic := d.closeOnPanic(f); !noPanic {
 		d.abandon()
 	}
 }
@@ -113,14 +113,14 @@ func (d *driver) abandon() {
 		return
 	}
 	d.panicked = true
-	d.end = relay.Result{Reason: relay.InternalError, Err: panics.ErrRecovered}
-	d.result = served.MoveResult{Reason: served.InternalError}
+	d.connectionEnd = relay.Result{Reason: relay.InternalError, Err: panics.ErrRecovered}
+	d.moveResult = served.MoveResult{Reason: served.InternalError}
 	d.closeAll()
 }
 
-// giveUp is called when no other node has taken the client. If the state machine has not begun, the client simply stays with its node.
-func (d *driver) giveUp(why string) {
-	d.result.Reason = why
+// onSearchFailed is called when no other node has taken the client. If the state machine has not begun, the client stays with its node.
+func (d *driver) onSearchFailed(why string) {
+	d.moveResult.Reason = why
 	d.searchWaiter = nil
 	if d.machine == nil {
 		d.enter(rejoining)
@@ -129,8 +129,8 @@ func (d *driver) giveUp(why string) {
 	d.machine.GiveUp(cmp.Or(takeover.ReasonNamed(why), takeover.Closing))
 }
 
-// stop is called when the search has ended, so that no login is in flight. It ends the move, unless that has finished by itself.
-func (d *driver) stop() {
+// onSearchEnded ends the move, unless that has finished by itself. No login is in flight any more.
+func (d *driver) onSearchEnded() {
 	d.searchEnded = true
 	if d.stage == moving {
 		d.abandonOnPanic(d.machine.End)
@@ -142,8 +142,8 @@ func (d *driver) stop() {
 func (d *driver) enter(s stage) {
 	timeout := d.options.StageTimeout
 	if s == moving {
-		const ticksPerTimeout = takeover.Patience
-		timeout /= ticksPerTimeout
+		const machineTicksPerTimeout = takeover.Patience
+		timeout /= machineTicksPerTimeout
 	}
 	d.stage = s
 	d.deadline = time.Now().Add(timeout)
@@ -156,12 +156,12 @@ func (d *driver) step() {
 	if d.stage == starting || d.stage == over {
 		return
 	}
-	d.legs[takeover.Client].sendReplies()
+	d.legs[takeover.Client].sendWebSocketReplies()
 	if d.stage == aligning {
 		d.align()
 	}
 	if d.stage == moving {
-		d.move()
+		d.runMachine()
 	}
 	if d.stage == rejoining {
 		d.rejoin()
@@ -221,12 +221,12 @@ func (d *driver) rejoin() {
 		return
 	}
 	o := relay.Options{Counters: d.options.Counters, Follow: d.rewriters.Around(d.follower)}
-	pair := d.options.Relay.Join(client.stream, d.currentNode.stream, d.counts(), o, d.options.Done)
+	pair := d.options.Relay.Join(client.stream, d.currentNode.stream, d.updatedPairState(), o, d.options.Done)
 	if pair == nil {
 		d.awaitJoin()
 		return
 	}
-	d.result.Pause = time.Since(d.began)
+	d.moveResult.Pause = time.Since(d.began)
 	d.leave(pair)
 }
 
@@ -234,9 +234,9 @@ func (d *driver) rejoin() {
 // has caused the delay.
 func (d *driver) awaitJoin() {
 	client := d.legs[takeover.Client]
-	idleTimeout := d.savedPair.Idle
+	clientIdleTimeout := d.pairState.Idle
 	switch {
-	case d.pastDeadline() && d.pressure.hasDelayedNodes(idleTimeout):
+	case d.pastDeadline() && d.pressure.grantExtension(clientIdleTimeout):
 		d.enter(rejoining)
 	case d.pastDeadline():
 		d.closeAll()
@@ -247,10 +247,10 @@ func (d *driver) awaitJoin() {
 	}
 }
 
-// counts returns the saved state of the pair, with its byte counts and the client's silence brought up to date.
-func (d *driver) counts() relay.Saved {
+// updatedPairState returns pairState with current byte counts, and with the time for which the client has sent nothing (Silence).
+func (d *driver) updatedPairState() relay.Saved {
 	client := d.legs[takeover.Client]
-	s := d.savedPair
+	s := d.pairState
 	s.FromClient += client.bytesRead
 	s.ToClient += client.bytesSent
 	s.FromUpstream += d.currentNode.bytesRead
@@ -265,11 +265,11 @@ func (d *driver) counts() relay.Saved {
 
 // closeAll ends the connection. The nodes get no DISCONNECT, so that they publish the will.
 func (d *driver) closeAll() {
-	if d.end.Reason == "" {
-		d.end = d.causeOfEnd()
+	if d.connectionEnd.Reason == "" {
+		d.connectionEnd = d.causeOfEnd()
 	}
-	d.result.Outcome = served.Ended
-	d.result.Reason = cmp.Or(d.result.Reason, takeover.Closing.String())
+	d.moveResult.Outcome = served.Ended
+	d.moveResult.Reason = cmp.Or(d.moveResult.Reason, takeover.Closing.String())
 	d.cancel()
 	if !d.panicked {
 		d.legs[takeover.Client].sendFinal(nil) // No MQTT packet, but perhaps a WebSocket close frame.
@@ -288,7 +288,7 @@ func (d *driver) causeOfEnd() relay.Result {
 	if d.currentNode.closed {
 		return d.currentNode.endResult(relay.UpstreamClosed, relay.UpstreamReset)
 	}
-	end := d.end
+	end := d.connectionEnd
 	end.Reason = cmp.Or(d.firstCloseRequest().reason, d.options.Reason)
 	return end
 }
@@ -304,23 +304,23 @@ func (d *driver) awaitEnd() {
 	if loginMayBeOutstanding {
 		return
 	}
-	s := d.counts()
-	d.end.FromClient, d.end.ToClient = s.FromClient, s.ToClient
-	d.end.FromUpstream, d.end.ToUpstream = s.FromUpstream, s.ToUpstream
-	d.options.Done(d.end)
+	s := d.updatedPairState()
+	d.connectionEnd.FromClient, d.connectionEnd.ToClient = s.FromClient, s.ToClient
+	d.connectionEnd.FromUpstream, d.connectionEnd.ToUpstream = s.FromUpstream, s.ToUpstream
+	d.options.Done(d.connectionEnd)
 	d.leave(nil)
 }
 
 // leave finishes the move. pair is nil if the connection has ended.
 //
-// The state machine sends PINGREQs of its own, which make the node notice a silent client too late. If it has run, leave reports how
-// long the client has really been silent, so that the caller can enforce the keepalive.
+// The state machine's own PINGREQs restart the node's keepalive timer. So if it has run, leave reports how long the client has been
+// silent, and the caller enforces the keepalive.
 func (d *driver) leave(pair relay.Pair) {
 	d.stage = over
 	d.group.Release()
 	var silence time.Duration
 	if d.machine != nil {
-		silence = d.counts().Client.Silence
+		silence = d.updatedPairState().Client.Silence
 	}
-	d.finish(d.result, pair, silence)
+	d.finish(d.moveResult, pair, silence)
 }

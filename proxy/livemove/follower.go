@@ -10,15 +10,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// Packets finds the boundaries of the MQTT packets in both directions. [mqtt.Follower] and [ws.Follower] implement it.
+// Packets is a parser that finds the MQTT packet boundaries in both directions. [mqtt.Follower] and [ws.Follower] implement it.
 type Packets interface {
 	relay.Follower
 	AtClientBoundary() bool
 }
 
 // Follower watches a relayed connection, and keeps what mqedge needs to log the client in at another node without disconnecting it (a live
-// move). It wraps the connection's [Packets] instead of being a field of the connection, so that clients that cannot move use no memory for
-// it.
+// move). It wraps the connection's [Packets] parser. To save memory, clients that can never move get no Follower.
 type Follower struct {
 	packets Packets
 	session takeover.Session // It contains the password. It is not a pointer, because a separate allocation would take more memory.
@@ -29,7 +28,7 @@ type Follower struct {
 // client's address and certificate name would make each one unique, so they are left out, and a move takes them from the connection.
 type Opening struct {
 	Header    proxyheader.Header // without Source
-	OwnName   bool               // The common name was removed from Header; use [Options].CommonName.
+	OwnName   bool               // Header's common name equals [Options].CommonName, which may be empty, and is left out.
 	WebSocket ws.Request         // zero without WebSocket
 }
 
@@ -69,8 +68,8 @@ func (s *Saved) Restore(packets Packets) Packets {
 	return f
 }
 
-// Unwrap removes the wrappers that [Rewriters.Around] and [Follow] have added to f. It returns the innermost follower, and the [Follower],
-// which is nil if there was none.
+// Unwrap removes the wrappers that [Rewriters.Around] and [Follow] have added to f. It returns the bare parser, and the removed [Follower]
+// or nil.
 func Unwrap(f relay.Follower) (relay.Follower, *Follower) {
 	if r, ok := f.(*relay.Rewriting); ok {
 		f = r.Follower
@@ -129,6 +128,7 @@ func (f *Follower) AtClientBoundary() bool { return f.packets.AtClientBoundary()
 
 func (f *Follower) AtServerBoundary() bool { return f.packets.AtServerBoundary() }
 
+// QoS2Open reports whether a QoS 2 exchange is unfinished, or the packets can no longer be followed.
 func (f *Follower) QoS2Open() bool { return f.packets.QoS2Open() }
 
 // sessionObserver passes the payload of WebSocket frames to a session. It is a [ws.Observer].

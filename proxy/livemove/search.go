@@ -28,15 +28,16 @@ type search struct {
 	cancelReset func() bool // Stops s.ctx from resetting the latest connection. It returns false if the reset has already begun.
 }
 
-// notPinged is the silence that Options.Finished gets if the move has sent the endpoint no PINGREQ.
+// notPinged tells Options.Finished that the move has not restarted the endpoint's keepalive timer.
 const notPinged time.Duration = 0
 
 // prepareLogin fills in Options.Login with the client's PROXY header, WebSocket request and CONNECT, and excludes the current endpoint.
 func (s *search) prepareLogin() {
 	login := &s.options.Login
 	opening := s.follower.opening.Value() // The PROXY header and WebSocket request of the client's first login.
-	opening.Header.Source = login.From
-	if nameWasRemoved := opening.OwnName; nameWasRemoved {
+	clientAddr := login.From
+	opening.Header.Source = clientAddr
+	if nameWasRemoved := opening.OwnName; nameWasRemoved { // The stored header omits the name in the client's certificate, to save memory.
 		opening.Header.TLS.CommonName = s.options.CommonName
 	}
 	if opening.WebSocket != (ws.Request{}) {
@@ -45,15 +46,16 @@ func (s *search) prepareLogin() {
 	login.Caller = s
 	login.Client = s
 	login.Takeover = s
-	login.Search.Unfit = []balancer.EndpointID{s.options.From.ID()}
+	currentEndpoint := s.options.From.ID()
+	login.Search.Unfit = []balancer.EndpointID{currentEndpoint}
 	connect, level := s.follower.session.Connect()
 	login.Connect = login.Frame(connect)
 	login.Level = level
 	login.Header = login.Dialer.AppendHeader(nil, &opening)
 }
 
-// run logs in at other endpoints and gives the driver the result. It then waits for the end of the move: if the new node dies with the only
-// copy of the client's will, one more login must get that will published.
+// run logs in at other endpoints and gives the driver the result. It then waits for the end of the move, because the new node may crash and
+// lose the client's will. To publish the will, run then logs in at the old node and closes without DISCONNECT.
 func (s *search) run() {
 	var next reach.Endpoint
 	var response reach.Response
@@ -69,16 +71,16 @@ func (s *search) run() {
 		return
 	}
 	if err != nil {
-		d.post(func() { d.giveUp(s.reasonFor(err)) })
+		d.post(func() { d.onSearchFailed(s.reasonFor(err)) })
 	} else {
 		s.passToDriver(&next, &response)
 	}
 	select {
-	case <-d.rescueWill:
+	case <-d.rescueSignal:
 		s.closeOnPanic(func() { s.options.Login.PublishWill(s.options.From, s.options.Resumes) })
 	case <-s.ctx.Done():
 	}
-	d.group.Do(d.stop) // Unlike post, this reaches the driver even after a panic.
+	d.group.Do(d.onSearchEnded) // Unlike post, this reaches the driver even after a panic.
 }
 
 // endAfterPanic releases what the login holds, and ends the move.
@@ -90,7 +92,7 @@ func (s *search) endAfterPanic() {
 		return
 	}
 	d.post(d.abandon)
-	d.group.Do(d.stop)
+	d.group.Do(d.onSearchEnded)
 }
 
 // passToDriver gives the driver the endpoint that has accepted the client. If canceling the move has reset that connection, or
@@ -99,15 +101,15 @@ func (s *search) passToDriver(next *reach.Endpoint, r *reach.Response) {
 	d := s.driver
 	next.Unread = r.Bytes
 	if intact := s.cancelReset(); intact {
-		if err := d.add(next); err == nil {
+		if err := d.addNewNode(next); err == nil {
 			return
 		}
 	}
 	next.Conn.Close()
 	next.Release()
-	const addr, leftEmpty = "", false // They matter only for a missing session.
-	s.Failed(takeover.TimedOut, addr, leftEmpty)
-	d.post(func() { d.giveUp(takeover.TimedOut.String()) })
+	const addr, emptySessionRemains = "", false // Failed ignores them after a timeout.
+	s.Failed(takeover.TimedOut, addr, emptySessionRemains)
+	d.post(func() { d.onSearchFailed(takeover.TimedOut.String()) })
 }
 
 // reasonFor returns why the client was not moved, after a search that has ended with err.
@@ -115,7 +117,7 @@ func (s *search) reasonFor(err error) string {
 	interrupted := err == reach.ErrCanceled || err == reach.ErrClientLeft || s.ctx.Err() != nil
 	switch {
 	case interrupted:
-		return cmp.Or(s.obstacle, served.Busy)
+		return cmp.Or(s.obstacle, served.Busy) // Busy also covers a connection that is closing.
 	case dial.IsLocal(err):
 		return served.LocalLimit
 	case errors.Is(err, balancer.ErrNoEndpoint):
@@ -124,7 +126,7 @@ func (s *search) reasonFor(err error) string {
 	return takeover.Unreachable.String()
 }
 
-// Open connects to an endpoint. From now on, canceling the move resets this connection instead of the previous one.
+// Open connects to an endpoint and sends all of header. From now on, canceling the move resets this connection instead of the previous one.
 func (s *search) Open(d *dial.Dialer, addr string, header []byte) (_ dial.Conn, unsentHeader []byte, _ error) {
 	c, err := d.DialFor(s.ctx, s.options.Relay, addr, header)
 	if err != nil {
@@ -152,31 +154,32 @@ func (s *search) Authenticate(io.ReadWriter, []byte) error { return mqtt.ErrNotC
 // Hold waits until the driver holds back the client's packets, and reports whether CONNECT may be sent. Its first call starts the driver.
 func (s *search) Hold() bool {
 	if s.driver == nil && !s.Canceled() {
-		s.driver, s.obstacle = s.splitAndStartDriver()
+		s.driver, s.obstacle = s.giveSocketsToDriver()
 	}
 	d := s.driver
 	if d == nil {
 		return false
 	}
-	ready := make(chan string, 1)
-	d.post(func() { d.searchWaiter = ready })
+	verdict := make(chan string, 1) // An obstacle, or "".
+	d.post(func() { d.searchWaiter = verdict })
 	select {
-	case s.obstacle = <-ready:
+	case s.obstacle = <-verdict:
 	case <-s.ctx.Done():
 	}
 	return s.obstacle == "" && !s.Canceled()
 }
 
-// Failed tells the driver that the login at addr has failed after CONNECT was sent. An endpoint that does not find the client's session
-// creates an empty one, and leftEmpty means that this session still exists. The move's result names the first endpoint with leftEmpty, or
-// else the latest endpoint that did not find the session.
-func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
+// Failed tells the driver that the login at addr has failed after CONNECT was sent.
+//
+// An endpoint that does not find the client's session creates an empty one. The move's result names the first endpoint where an empty
+// session remains, or else the last one that found no session.
+func (s *search) Failed(why takeover.Reason, addr string, emptySessionRemains bool) {
 	d := s.driver
 	d.post(func() {
 		d.machine.Failed(why)
-		if why == takeover.SessionMissing && !d.result.LeftEmpty {
-			d.result.Endpoint = addr
-			d.result.LeftEmpty = leftEmpty
+		if why == takeover.SessionMissing && !d.moveResult.LeftEmpty {
+			d.moveResult.Endpoint = addr
+			d.moveResult.LeftEmpty = emptySessionRemains
 		}
 	})
 }
