@@ -412,7 +412,7 @@ func (m *model) checkEnd() {
 		}
 		require(d.pings == 0, "a PINGRESP was lost")
 		require(len(d.incoming)+len(d.outgoing)+len(m.old.session.inflight) == 0, "an exchange was never finished")
-		require(m.session.active == nil && m.session.runLen == 0, "an idle Session holds on to state")
+		require(m.session.transient == nil && m.session.runLen == 0, "an idle Session holds on to state")
 		// Now the client vanishes.
 		d.toEdge.closed = true
 		m.quiesce()
@@ -462,7 +462,7 @@ func TestTheModelNoticesInjectedFaults(t *testing.T) {
 		"topic aliases overlooked": {fault{event: func(m *Move, _ *model) { m.session.obstacle.CompareAndSwap(uint32(TopicAliases), 0) }}, "topic alias"},
 		"a ping too many awaited":  {fault{begin: func(s *Session) { s.pings++ }}, "extra PINGRESP"},
 		"every repetition dropped": {fault{event: assumeDelivered}, "for the client was lost"},
-		"client not held back":     {during(holding, releaseWholePacket), "cannot use"},
+		"client not held back":     {during(loggingIn, releaseWholePacket), "cannot use"},
 		"old node's tail dropped":  {during(draining, func(m *Move) { m.closed[Old], m.oldReportedTakeover = true, true }), "lost"},
 		"will not rescued":         {during(rescuingWill, func(m *Move) { m.end(NewNodeClosed) }), "will was lost"},
 		"login abandoned":          {fault{impatient: true}, "outstanding"},

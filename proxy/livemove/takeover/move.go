@@ -23,7 +23,7 @@ const (
 	Ended
 )
 
-// Result is the end of a move. Reason is None if the client has moved.
+// Result is the end of a move. Reason says why it has failed, or is None.
 type Result struct {
 	Outcome Outcome
 	Reason  Reason
@@ -38,8 +38,9 @@ const (
 
 // Move is the state machine for one attempt to move a client to another node. It holds back the client's packets, waits until the old node
 // has processed the earlier ones, and lets the caller log in at other nodes. If one takes the session over, the Move passes on the
-// retransmitted messages that the client lacks (the phase replaying). Otherwise it tries to go back to the old node (returning). It does no
-// I/O; the caller drives it:
+// retransmitted messages that the client lacks. Otherwise it tries to go back to the old node.
+//
+// A Move does no I/O; the caller drives it:
 //
 //   - Whenever Ready allows it, the caller logs in at another node, and reports the result with Failed or Accepted. If no node accepts, it
 //     calls GiveUp. The Move does not finish before that, so the client is never released while a CONNECT is in flight.
@@ -55,12 +56,12 @@ type Move struct {
 	in, out [3][]byte // by Peer
 	closed  [3]bool   // by Peer
 
-	ticks        int    // Calls of Tick since the current wait began.
-	stalledTicks int    // Calls of Stall in the wait for the old node.
-	ownPings     int    // The Move's own PINGREQs that the old node has not responded to.
-	clientPings  uint16 // The client's earlier PINGREQs that are also unanswered. Their responses arrive first.
-	clientSent   bool   // The client has sent something since the last tick.
-	oldSent      bool   // The old node has sent something since the last tick.
+	ticks            int    // Calls of Tick since the current wait began.
+	stalledTicks     int    // Calls of Stall in the wait for the old node.
+	ownPings         int    // The Move's own PINGREQs that the old node has not responded to.
+	clientPingsAhead uint16 // The client's earlier PINGREQs that are also unanswered. Their responses arrive first.
+	clientSent       bool   // The client has sent something since the last tick.
+	oldSent          bool   // The old node has sent something since the last tick.
 
 	failure             Reason // The most informative reason among the failed logins.
 	maybeTakenOver      bool   // A new node may have begun a takeover, so either node may have the session.
@@ -77,12 +78,10 @@ func (s *Session) Begin() *Move {
 	return m
 }
 
-// Ready reports whether the caller may send a CONNECT to a new node now. That is allowed when the client and the old node are still
-// connected, and the old node has processed everything that it was sent.
-//
-// If decided is false, ask again after the next event. Otherwise obstacle is the reason why no CONNECT may be sent, or None if one may.
+// Ready returns (None, true) if the caller may send a CONNECT to a new node now: the client and the old node are still connected, and the
+// old node has processed everything that it was sent. An obstacle forbids the CONNECT. If decided is false, ask after the next event.
 func (m *Move) Ready() (obstacle Reason, decided bool) {
-	const timeoutTicks = Patience
+	const oldNodeTimeoutTicks = Patience
 	switch {
 	case m.closed[Old]:
 		return OldNodeClosed, true
@@ -92,9 +91,9 @@ func (m *Move) Ready() (obstacle Reason, decided bool) {
 		return Closing, true
 	case m.oldHasCaughtUp():
 		return None, true
-	case m.ticks >= timeoutTicks:
+	case m.ticks >= oldNodeTimeoutTicks:
 		return OldNodeSilent, true
-	case m.ticks+m.stalledTicks >= timeoutTicks:
+	case m.ticks+m.stalledTicks >= oldNodeTimeoutTicks:
 		return SlowClient, true
 	}
 	return None, false
@@ -115,15 +114,15 @@ func (m *Move) Failed(why Reason) {
 	if why == NewNodeClosed {
 		m.newNodeDied = true
 	}
-	m.pingOld() // The response shows that the old connection is intact.
+	m.pingOld() // A PINGRESP would show that the old connection is intact.
 }
 
 // Accepted reports that a node has responded with Session Present. It is the peer New from now on, and its bytes begin with that CONNACK.
 func (m *Move) Accepted() {
-	if m.phase != holding {
+	if m.phase != loggingIn {
 		return
 	}
-	m.phase = accepted
+	m.phase = readingConnack
 	m.ticks = 0
 	m.maybeTakenOver = true
 }
@@ -202,13 +201,14 @@ func (m *Move) Reads(p Peer) bool {
 	return m.consumesPacketsOf(p) || len(m.in[p]) < maxHeld
 }
 
-// WantsRescue reports whether the caller must get the client's will published, because the new node may have died with the only copy. The
-// caller closes New, and logs in at the old node with the same CONNECT, which has the will. It closes without DISCONNECT, and calls End.
+// WantsRescue reports whether the caller must get the client's will published, because the new node may have crashed and lost it. The
+// caller closes New, sends the client's CONNECT to the old node, closes that connection without DISCONNECT, and calls End.
 func (m *Move) WantsRescue() bool { return m.phase == rescuingWill }
 
-// SlowClientStays reports whether the move was given up before any CONNECT, because the old node's PINGRESP is queued behind data for a
-// slow client. The Move still waits for the PINGRESP, but the caller may report the failure now. Socket buffers hide a slow client until
-// they are full, so this can become true after Ready has returned OldNodeSilent.
+// SlowClientStays reports whether the move has failed before any CONNECT, because the old node's PINGRESP is queued behind data for a slow
+// client. The Move still waits for that PINGRESP, but the caller may report the failure without waiting for Result.
+//
+// Ready may have blamed the old node at first (OldNodeSilent), because socket buffers hide a slow client until they are full.
 func (m *Move) SlowClientStays() bool {
 	lackedPingresp := m.result.Reason == SlowClient || m.result.Reason == OldNodeSilent // A failed login would have left its own reason.
 	return m.phase == returning && lackedPingresp && m.stalledTicks > 0
@@ -217,7 +217,7 @@ func (m *Move) SlowClientStays() bool {
 // Deserted reports whether the client has closed during a login, and none of its bytes still have to be delivered to a node. The
 // caller may then stop logging in.
 func (m *Move) Deserted() bool {
-	return m.phase == holding && m.closed[Client] && len(m.in[Client]) == 0
+	return m.phase == loggingIn && m.closed[Client] && len(m.in[Client]) == 0
 }
 
 // Result returns the result, and whether the move has finished. The last Output must still be written.
@@ -226,8 +226,8 @@ func (m *Move) Result() (Result, bool) { return m.result, m.phase == finished }
 // MayDisconnect reports whether the caller may send the client a DISCONNECT after the outcome Ended. It may not if the client has already
 // received a DISCONNECT, or has received only a part of a packet.
 func (m *Move) MayDisconnect() bool {
-	mayHaveDisconnect := m.nodeDisconnect != nil || m.wasClosing // The client got nodeDisconnect when the move ended.
-	return m.session.atBoundary(nodeToClient) && !mayHaveDisconnect
+	mayBeDuplicate := m.nodeDisconnect != nil || m.wasClosing // The client got nodeDisconnect when the move ended.
+	return m.session.atBoundary(nodeToClient) && !mayBeDuplicate
 }
 
 func (m *Move) acceptsInput(p Peer) bool { return m.phase != finished && !m.closed[p] }
@@ -248,4 +248,4 @@ func (m *Move) clientIsLeaving() bool { return m.closed[Client] || m.heldDisconn
 
 // oldHasCaughtUp reports whether the client is held, and the old node has responded to every PINGREQ of the Move. The node has then
 // processed everything that the client sent before.
-func (m *Move) oldHasCaughtUp() bool { return m.phase == holding && m.ownPings == 0 }
+func (m *Move) oldHasCaughtUp() bool { return m.phase == loggingIn && m.ownPings == 0 }

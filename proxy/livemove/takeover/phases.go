@@ -17,19 +17,19 @@ import (
 type phase uint8
 
 const (
-	pausing   phase = iota // Waits for the end of the client's current packet.
-	holding                // Waits for the old node's PINGRESP, and then for the caller's logins at other nodes.
-	accepted               // Waits for the bytes of the new node's CONNACK.
-	draining               // Waits for the old connection to end.
-	replaying              // Waits for the new node's PINGRESP, which follows its retransmissions.
+	pausing        phase = iota // Waits for the end of the client's current packet.
+	loggingIn                   // Waits for the old node's PINGRESP, and then for the caller's logins at other nodes.
+	readingConnack              // A login has succeeded. Waits for the caller to pass in its CONNACK.
+	draining                    // Waits for the old connection to end.
+	replaying                   // Waits for the new node's PINGRESP, which follows its retransmissions.
 
 	returning    // No node has taken the client. Waits for the old node's PINGRESPs.
-	rescuingWill // The new node may have died with the will. Waits while the caller gets it published; see [Move.WantsRescue].
+	rescuingWill // The new node may have crashed and lost the client's will. Waits for the caller; see [Move.WantsRescue].
 
 	finished
 )
 
-// Patience is the timeout for the old node's PINGRESP before each login, in ticks of about half a second (calls of [Move.Tick]). The
+// Patience is a timeout in ticks: the wait for the old node's PINGRESP before each login. [Move.Tick] is called about twice a second. The
 // timeouts below are longer, because the client loses its connection if one of them expires.
 const Patience = 6
 
@@ -58,12 +58,12 @@ func (m *Move) run() {
 	}
 }
 
-// step does the work of the present phase. In the phases holding and rescuingWill, the work is the caller's.
+// step does the work of the present phase. In the phases loggingIn and rescuingWill, the work is the caller's.
 func (m *Move) step() {
 	switch m.phase {
 	case pausing:
 		m.pause()
-	case accepted:
+	case readingConnack:
 		m.checkConnack()
 	case draining:
 		m.drain()
@@ -78,13 +78,13 @@ func (m *Move) step() {
 func (m *Move) pause() {
 	m.completePacket(Client, Old, clientToNode)
 	if obstacle, _ := m.Ready(); obstacle != None {
-		return
+		return // The caller gets the obstacle from Ready too, and gives up.
 	}
 	if !m.session.atBoundary(clientToNode) {
 		return
 	}
-	m.clientPings = m.session.pings
-	m.phase = holding
+	m.clientPingsAhead = m.session.pings // Unanswered pings that precede the Move's own.
+	m.phase = loggingIn
 	m.pingOld()
 }
 
@@ -100,7 +100,7 @@ func (m *Move) pingOld() {
 // keepAlive prevents keepalive timeouts on both sides while the client is held. It pings the old node on behalf of a client that is still
 // active, and responds to the client's pings. A PINGREQ does not change the session, so it does no harm in a takeover.
 func (m *Move) keepAlive() {
-	if m.phase == holding && m.clientSeemsAlive() {
+	if m.phase == loggingIn && m.clientSeemsAlive() {
 		m.pingOld()
 	}
 	m.clientSent = false
@@ -109,7 +109,7 @@ func (m *Move) keepAlive() {
 	}
 }
 
-// clientSeemsAlive reports whether the client has sent something since the last tick, or could not because it is not being read.
+// clientSeemsAlive reports whether the client has sent something since the last tick, or the caller has stopped reading from it.
 func (m *Move) clientSeemsAlive() bool {
 	if m.closed[Client] {
 		return false
@@ -186,8 +186,8 @@ func (m *Move) routePingresp(packet []byte) {
 	switch {
 	case m.ownPings == 0:
 		m.sendToClient(packet)
-	case m.clientPings > 0:
-		m.clientPings--
+	case m.clientPingsAhead > 0:
+		m.clientPingsAhead--
 		m.sendToClient(packet)
 	default:
 		m.ownPings--
@@ -207,13 +207,14 @@ func disconnectCode(body []byte) byte {
 func (m *Move) checkConnack() {
 	packet, _, problem := m.nextPacket(New)
 	if packet == nil {
-		m.awaitNew(problem)
+		m.endIfNewFailed(problem)
 		return
 	}
 	_, properties, _ := parseConnack(packet, m.session.level)  // The caller has checked the CONNACK.
 	connect, _ := mqtt.SplitConnect([]byte(m.session.connect)) // Session.Init has checked the CONNECT.
 	offered := newNegotiatedParams(&connect, properties)
-	if !offered.honours(m.session.negotiated.Value()) {
+	agreed := m.session.negotiated.Value()
+	if !offered.honours(agreed) {
 		m.end(LimitsDiffer)
 		return
 	}
@@ -224,11 +225,12 @@ func (m *Move) checkConnack() {
 // drain waits for the end of the old connection. The move continues only if that connection has ended cleanly.
 func (m *Move) drain() {
 	if !m.closed[Old] {
-		m.awaitNew(None) // EMQX 5.10 and 6 send CONNACK before they end the old connection.
+		m.endIfNewFailed(None) // EMQX 5.10 and 6 send CONNACK before they end the old connection.
 		return
 	}
 	if !m.oldEndedCleanly() {
-		m.endOrRescueWill(cmp.Or(m.result.Reason, OldNodeClosed), m.closed[New])
+		newMayHaveDied := m.closed[New]
+		m.endOrRescueWill(cmp.Or(m.result.Reason, OldNodeClosed), newMayHaveDied)
 		return
 	}
 	m.in[Old] = nil
@@ -257,7 +259,7 @@ func (m *Move) replay() {
 	for m.phase == replaying {
 		packet, body, problem := m.nextPacket(New)
 		if packet == nil {
-			m.awaitNew(problem)
+			m.endIfNewFailed(problem)
 			return
 		}
 		switch packet[0] >> 4 {
@@ -274,13 +276,14 @@ func (m *Move) replay() {
 			m.oldReportedTakeover = false // Otherwise end would hide this DISCONNECT from the client.
 			m.end(NewNodeClosed)
 		default:
-			m.endOrRescueWill(UnexpectedPacket, m.closed[New])
+			newMayHaveDied := m.closed[New]
+			m.endOrRescueWill(UnexpectedPacket, newMayHaveDied)
 		}
 	}
 }
 
 // deliverOnce passes on a PUBLISH of the new node, unless it is a retransmission of a message that the client already has. The client may
-// lack the original if the old connection lost its last bytes. It then gets the message without the DUP flag.
+// lack the original if the old connection lost its last bytes. It then gets the message as a first delivery, without DUP.
 func (m *Move) deliverOnce(packet, body []byte) {
 	repeated := packet[0]&dupFlag != 0 && hasPacketID(packet[0])
 	if !repeated {
@@ -289,10 +292,11 @@ func (m *Move) deliverOnce(packet, body []byte) {
 	}
 	id, ok := packetID(body)
 	if !ok {
-		m.endOrRescueWill(UnexpectedPacket, m.closed[New])
+		newMayHaveDied := m.closed[New]
+		m.endOrRescueWill(UnexpectedPacket, newMayHaveDied)
 		return
 	}
-	if m.session.isUnacked(id) {
+	if m.session.deliveredButUnacked(id) {
 		return
 	}
 	packet[0] &^= dupFlag
@@ -311,7 +315,8 @@ func packetID(body []byte) (uint16, bool) {
 	return binary.BigEndian.Uint16(body[start:]), true
 }
 
-func (m *Move) awaitNew(problem Reason) {
+// endIfNewFailed fails the move if nextPacket has found a problem, the new node has closed, or the takeover has timed out.
+func (m *Move) endIfNewFailed(problem Reason) {
 	const newMayHaveDied = true
 	switch {
 	case problem != None:
@@ -349,7 +354,6 @@ func (m *Move) completePacket(from, to Peer, dir direction) {
 	m.in[from] = m.in[from][n:]
 }
 
-// sendToClient also updates the session.
 func (m *Move) sendToClient(p []byte) {
 	m.session.FromServer(p)
 	m.out[Client] = append(m.out[Client], p...)

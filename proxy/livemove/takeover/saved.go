@@ -11,22 +11,22 @@ import (
 // version, so fields are only added, and keep their meaning.
 type saved struct {
 	Connect          []byte
-	Terms            negotiatedParams
+	Terms            negotiatedParams // What CONNECT and CONNACK agreed on.
 	Client, Server   parserState
-	Strays           []uint16 // Unacknowledged packet identifiers outside the range below.
-	RunStart, RunLen uint16   // A range of unacknowledged packet identifiers.
+	Strays           []uint16 // Packet identifiers that the client has not acknowledged, except for the run.
+	RunStart, RunLen uint16   // The run: consecutive identifiers that it has not acknowledged.
 	Pings            uint16   // The client's unanswered PINGREQs.
 	Obstacle         Reason   // Why the client cannot move, or None.
 }
 
-// isUsable reports whether this version of mqedge can move the saved client. A newer version may have saved values that this one lacks.
+// isUsable reports whether this version of mqedge can restore v. A newer version may have saved values that this one lacks.
 func (v *saved) isUsable() bool {
-	const overWebSocket = false // A Session does not know its transport.
-	const lastStep = lost
-	canMove := Classify(v.Connect, overWebSocket) == None
+	const overWebSocket = false // The transport is not saved, and false is the more permissive value.
+	const lastStep = lost       // The highest parser step.
+	connectAllowsMove := Classify(v.Connect, overWebSocket) == None
 	knownObstacle := int(v.Obstacle) < len(reasons)
 	knownSteps := v.Client.Step <= lastStep && v.Server.Step <= lastStep
-	return canMove && knownObstacle && knownSteps
+	return connectAllowsMove && knownObstacle && knownSteps
 }
 
 // Save encodes the Session for [Session.Restore]. The result contains the password. Save must not be called during a move.

@@ -8,19 +8,19 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// Session tracks what a live move needs to know about a connection: the CONNECT, the packet boundaries, and the unacknowledged messages and
-// pings. All relayed bytes must be passed to it, starting at a packet boundary; CONNECT and CONNACK may be among them. Only Obstacle is
-// safe for concurrent use.
+// Session tracks what is needed to move a connected client to another node (a [Move]): the CONNECT, the packet boundaries, and the
+// unacknowledged messages and pings. All relayed bytes must be passed to it, starting at a packet boundary; CONNECT and CONNACK may be
+// among them. Only Obstacle is safe for concurrent use.
 //
 // Every idle connection has a Session, so the fields are arranged to fit into 48 bytes.
 type Session struct {
 	connect    string // The CONNECT for the next node. It contains the password.
 	negotiated unique.Handle[negotiatedParams]
-	active     *activeState // nil while it would be empty
+	transient  *transientState // nil between packets, unless there are strays (see below)
 
 	// The packet identifiers of the messages that the client has not acknowledged yet. The next node retransmits these messages, and the
 	// move drops those copies. Brokers count upwards and clients acknowledge in order, so the identifiers nearly always form one
-	// consecutive range, the run. Any others are strays, and are kept in active.
+	// consecutive range, the run. Any others are called strays.
 	runStart, runLen uint16
 
 	obstacle atomic.Uint32 // a Reason
@@ -28,13 +28,13 @@ type Session struct {
 	level    byte
 }
 
-// activeState is the part of a Session that an idle connection does not need.
-type activeState struct {
+// transientState is the part of a Session that an idle connection does not need.
+type transientState struct {
 	parsers [2]parserState      // By direction. Each is zero between packets.
 	strays  map[uint16]struct{} // Unacknowledged identifiers outside the run.
 }
 
-func (a *activeState) isEmpty() bool { return a.parsers == [2]parserState{} && len(a.strays) == 0 }
+func (t *transientState) isEmpty() bool { return t.parsers == [2]parserState{} && len(t.strays) == 0 }
 
 // Init initialises a zero Session from a client's CONNECT and the CONNACK that it received. If the client can never move, it returns the
 // reason. Init assumes that the current node got the CONNECT as [Prepare] rewrites it.
@@ -97,7 +97,7 @@ func (s *Session) String() string { return "takeover.Session" }
 // FromClient parses the next bytes from the client.
 func (s *Session) FromClient(p []byte) { s.followAll(clientToNode, p) }
 
-// FromServer parses the next bytes from the server.
+// FromServer parses the next bytes from the client's node.
 func (s *Session) FromServer(p []byte) { s.followAll(nodeToClient, p) }
 
 // ClientSkippable returns how many of the next bytes from the client need not be passed to FromClient.
@@ -106,10 +106,10 @@ func (s *Session) ClientSkippable() int { return s.parser(clientToNode).skippabl
 // SkipClient advances by n bytes from the client without parsing them. If n exceeds ClientSkippable, the client can no longer move.
 func (s *Session) SkipClient(n int) { s.skip(clientToNode, n) }
 
-// ServerSkippable is like ClientSkippable, for bytes from the server.
+// ServerSkippable is like ClientSkippable, for bytes from the node.
 func (s *Session) ServerSkippable() int { return s.parser(nodeToClient).skippable() }
 
-// SkipServer is like SkipClient, for bytes from the server.
+// SkipServer is like SkipClient, for bytes from the node.
 func (s *Session) SkipServer(n int) { s.skip(nodeToClient, n) }
 
 func (s *Session) hasWill() bool { return s.negotiated.Value().Will }
@@ -127,7 +127,7 @@ func (s *Session) skip(dir direction, n int) {
 	st := s.parser(dir)
 	switch {
 	case n > st.skippable():
-		s.setObstacle(Malformed)
+		s.setObstacle(Malformed) // It also means "cannot be tracked".
 		st.Step = lost
 	case n > 0 && st.Step != lost:
 		st.advance(n)
@@ -136,34 +136,34 @@ func (s *Session) skip(dir direction, n int) {
 }
 
 func (s *Session) parser(dir direction) parserState {
-	if s.active == nil {
+	if s.transient == nil {
 		return parserState{}
 	}
-	return s.active.parsers[dir]
+	return s.transient.parsers[dir]
 }
 
 func (s *Session) atBoundary(dir direction) bool { return s.parser(dir).Step == firstByte }
 
-// setParser stores a parser's state, and frees s.active if nothing in it is needed any more.
+// setParser stores a parser's state, and frees s.transient if nothing in it is needed any more.
 func (s *Session) setParser(dir direction, st parserState) {
 	if st.Step != firstByte {
-		s.ensureActive().parsers[dir] = st
+		s.ensureTransient().parsers[dir] = st
 		return
 	}
-	if s.active == nil {
+	if s.transient == nil {
 		return
 	}
-	s.active.parsers[dir] = parserState{}
-	if s.active.isEmpty() {
-		s.active = nil
+	s.transient.parsers[dir] = parserState{}
+	if s.transient.isEmpty() {
+		s.transient = nil
 	}
 }
 
-func (s *Session) ensureActive() *activeState {
-	if s.active == nil {
-		s.active = &activeState{}
+func (s *Session) ensureTransient() *transientState {
+	if s.transient == nil {
+		s.transient = &transientState{}
 	}
-	return s.active
+	return s.transient
 }
 
 // setObstacle records an obstacle, unless there is one already.
@@ -189,14 +189,13 @@ func (s *Session) notePacketStart(dir direction, first byte) {
 }
 
 func (s *Session) strays() map[uint16]struct{} {
-	if s.active == nil {
+	if s.transient == nil {
 		return nil
 	}
-	return s.active.strays
+	return s.transient.strays
 }
 
-// isUnacked reports whether the client was sent the message with this identifier, and has not acknowledged it.
-func (s *Session) isUnacked(id uint16) bool {
+func (s *Session) deliveredButUnacked(id uint16) bool {
 	_, isStray := s.strays()[id]
 	return isStray || s.inRun(id)
 }
@@ -206,7 +205,7 @@ func (s *Session) inRun(id uint16) bool { return id-s.runStart < s.runLen }
 
 // delivered notes that the client was sent the message with this identifier. It begins or extends the run, or else becomes a stray.
 func (s *Session) delivered(id uint16) {
-	if s.isUnacked(id) { // The message is repeated.
+	if s.deliveredButUnacked(id) { // The message is repeated.
 		return
 	}
 	extendsRun := id == s.runStart+s.runLen && s.runLen < math.MaxUint16
@@ -239,9 +238,9 @@ func (s *Session) dropFirstOfRun() {
 }
 
 func (s *Session) addStray(id uint16) {
-	a := s.ensureActive()
-	if a.strays == nil {
-		a.strays = map[uint16]struct{}{}
+	t := s.ensureTransient()
+	if t.strays == nil {
+		t.strays = map[uint16]struct{}{}
 	}
-	a.strays[id] = struct{}{}
+	t.strays[id] = struct{}{}
 }
