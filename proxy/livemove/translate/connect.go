@@ -40,7 +40,7 @@ func (s Settings) Changes(c Client) bool {
 	}
 	if c.Level == mqtt.Level5 {
 		sessionEndsEarly := c.Expiry < s.Grace
-		return !s.exempts(c.Expiry) && (sessionEndsEarly || s.delaysWill(c))
+		return !s.exempts(c.Expiry) && (sessionEndsEarly || s.needsWillDelay(c))
 	}
 	return s.translates(c)
 }
@@ -56,22 +56,22 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 	if !s.Changes(c) {
 		return nil, nil
 	}
-	t := &Translator{params: terms{Level: c.Level, Bridge: f.Bridge(), Expiry: c.Expiry}}
-	if t.Translates() {
+	t := &Translator{terms: terms{Level: c.Level, Bridge: f.Bridge(), Expiry: c.Expiry}}
+	if t.Translates() { // From MQTT 3 to 5. For an MQTT 5 client, t changes only DISCONNECT.
 		if valid := f.ToLevel5(); !valid {
 			return nil, nil
 		}
 		if !c.CleanStart {
-			t.params.Expiry = s.SessionExpiry
+			t.terms.Expiry = s.SessionExpiry
 		}
 	}
-	if !s.exempts(t.params.Expiry) {
-		t.params.Grace = s.Grace
-		f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.params.Expiry, s.Grace))
+	if !s.exempts(t.terms.Expiry) {
+		t.terms.Grace = s.Grace
+		f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.terms.Expiry, s.Grace))
 	}
 	// A takeover would publish a will without a delay, so add the delay even if the expiry stays 0. With that expiry, a real disconnect
 	// ends the session, which still publishes the will at once.
-	if s.delaysWill(c) {
+	if s.needsWillDelay(c) {
 		f.WillProperties = f.WillProperties.With(mqtt.WillDelay, s.Grace)
 	}
 	if webSocket {
@@ -97,8 +97,8 @@ func (s Settings) translates(c Client) bool {
 // exempts reports whether this session expiry is not raised to Grace.
 func (s Settings) exempts(expiry uint32) bool { return s.KeepZeroExpiry && expiry == 0 }
 
-// delaysWill reports whether the client has a will that would be published before the grace has passed.
-func (s Settings) delaysWill(c Client) bool { return c.Will && c.WillDelay < s.Grace }
+// needsWillDelay reports whether the client has a will whose delay is shorter than the grace.
+func (s Settings) needsWillDelay(c Client) bool { return c.Will && c.WillDelay < s.Grace }
 
 func describe(f *mqtt.ConnectFields, webSocket bool) Client {
 	return Client{

@@ -6,34 +6,34 @@ import "github.com/mqedge/mqedge/proxy/mqtt"
 // DISCONNECT can lower the expiry again. That can do harm: when the expiry falls to 0, EMQX drops a delayed will, and the unacknowledged
 // messages of shared subscriptions.
 
-// translateDisconnect appends a client's DISCONNECT to dst, once the packet is complete. If necessary, it restores the grace in it.
-func (t *Translator) translateDisconnect(dst []byte, h *header) []byte {
-	if mqtt3Client := t.Translates(); mqtt3Client && h.left() > 0 { // An MQTT 3 DISCONNECT has no body.
-		h.malformed = true
+// translateDisconnect appends a client's DISCONNECT to dst, once c has all of it. If necessary, it restores the grace in it.
+func (t *Translator) translateDisconnect(dst []byte, c *cursor) []byte {
+	if mqtt3Client := t.Translates(); mqtt3Client && c.left() > 0 { // An MQTT 3 DISCONNECT has no body.
+		c.malformed = true
 		return dst
 	}
-	if h.end > MaxHeld { // The packet is too large to hold, so its properties cannot be examined.
-		return t.passUnchanged(dst, h)
+	if c.end > MaxHeld { // The packet is too large to hold, so its properties cannot be examined.
+		return t.passUnchanged(dst, c)
 	}
-	if hasWholePacket := h.advance(h.left()); !hasWholePacket {
-		return dst
+	if hasWholePacket := c.advance(c.left()); !hasWholePacket {
+		return dst // The rest has not arrived yet.
 	}
-	code, properties, valid := mqtt.SplitDisconnect(h.bytes[h.bodyStart:h.end])
+	code, properties, valid := mqtt.SplitDisconnect(c.bytes[c.bodyStart:c.end])
 	if !valid || !t.mustKeepGrace(code, properties) { // The endpoint decides what becomes of an invalid packet.
-		return append(dst, h.bytes[:h.end]...)
+		return append(dst, c.bytes[:c.end]...)
 	}
-	return mqtt.AppendDisconnectWith(dst, code, properties.With(mqtt.SessionExpiry, t.params.Grace))
+	return mqtt.AppendDisconnectWith(dst, code, properties.With(mqtt.SessionExpiry, t.terms.Grace))
 }
 
-// mustKeepGrace reports whether the session expiry in a DISCONNECT must be replaced with the grace. A lower expiry is allowed in one case:
-// the client discards its will, and asks for less than in its original CONNECT. That client would lose the same messages without mqedge.
+// mustKeepGrace reports whether the session expiry in a DISCONNECT must be raised to the grace. A client may keep a shorter expiry if it
+// discards its will and asks for less than its own CONNECT did. Any loss of messages would then happen without mqedge too.
 func (t *Translator) mustKeepGrace(code byte, properties mqtt.Properties) bool {
-	expiry := properties.Int(mqtt.SessionExpiry, t.params.Grace)
-	if expiry >= t.params.Grace {
+	expiry := properties.Int(mqtt.SessionExpiry, t.terms.Grace)
+	if expiry >= t.terms.Grace {
 		return false
 	}
 	discardsWill := code == 0 // Normal disconnection.
-	originalExpiry := t.params.Expiry
+	originalExpiry := t.terms.Expiry
 	lowerIsAllowed := discardsWill && expiry < originalExpiry
 	return !lowerIsAllowed
 }

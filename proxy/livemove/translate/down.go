@@ -2,65 +2,66 @@ package translate
 
 import "io"
 
-// This file translates the packets of an endpoint that speaks MQTT 5 for a client that speaks MQTT 3. The translation removes the
+// This file translates the packets of an endpoint that speaks MQTT 5 for a client that speaks MQTT 3 ("down"). The translation removes the
 // properties, and the reason codes that MQTT 3 lacks.
 
 // translateEndpointHeader appends the translation of the fields before a packet's properties, or nothing while they are incomplete. It sets
 // t.toClient to drop or copy the rest of the packet. MQTT 3 has no DISCONNECT from the server, so that packet returns io.EOF.
-func (t *Translator) translateEndpointHeader(dst []byte, h *header) ([]byte, error) {
+func (t *Translator) translateEndpointHeader(dst []byte, c *cursor) ([]byte, error) {
 	const restIsPayload, restIsCodes = false, true
 	d := &t.toClient
-	switch kind := h.bytes[0] >> 4; kind {
+	switch kind := c.bytes[0] >> 4; kind {
 	case publish:
-		if h.skipTopicAndID() {
-			dst = d.dropProperties(dst, h, restIsPayload)
+		if c.skipTopicAndID() {
+			dst = d.dropProperties(dst, c, restIsPayload)
 		}
 	case suback:
-		if h.advance(packetIDSize) {
-			dst = d.dropProperties(dst, h, restIsCodes)
+		if c.advance(packetIDSize) {
+			dst = d.dropProperties(dst, c, restIsCodes)
 		}
 	case puback, pubrec, pubrel, pubcomp, unsuback:
-		if h.advance(packetIDSize) {
-			dst = h.appendWithLength(dst, packetIDSize, h.pos) // The new Remaining Length, and the offset to copy up to.
-			d.Drop = uint32(h.left())
+		if c.advance(packetIDSize) {
+			dst = c.appendWithLength(dst, packetIDSize, c.pos) // The new Remaining Length, and the offset to copy up to.
+			d.Drop = uint32(c.left())
 		}
 	case connack:
-		if h.advance(2) {
-			flags, code := h.bytes[h.bodyStart], h.bytes[h.bodyStart+1]
+		if c.advance(2) {
+			flags, code := c.bytes[c.bodyStart], c.bytes[c.bodyStart+1]
 			dst = appendConnack(dst, flags, code)
-			d.Drop = uint32(h.left())
+			d.Drop = uint32(c.left())
 		}
 	case pingresp:
-		dst = h.appendWithLength(dst, 0, h.pos)
-		d.Drop = uint32(h.left())
+		const remainingLength = 0
+		dst = c.appendWithLength(dst, remainingLength, c.pos)
+		d.Drop = uint32(c.left())
 	case disconnect:
-		if h.left() == 0 || h.advance(1) { // Wait for the reason code, so that mqtt.Follower can record it before the stream ends.
+		if c.left() == 0 || c.advance(1) { // Wait for the reason code, so that mqtt.Follower can record it before the stream ends.
 			return dst, io.EOF
 		}
 	default:
-		h.malformed = true
+		c.malformed = true
 	}
 	return dst, nil
 }
 
 // dropProperties reads the length of the properties, appends the fields before them, and sets d to drop the properties and copy the rest
 // of the packet. It appends nothing while that length is incomplete. codes says whether the rest is the reason codes of a SUBACK.
-func (d *direction) dropProperties(dst []byte, h *header, codes bool) []byte {
-	fieldsEnd := h.pos
-	properties := h.readVarint()
-	if !h.complete() {
+func (d *direction) dropProperties(dst []byte, c *cursor, codes bool) []byte {
+	fieldsEnd := c.pos
+	properties := c.readVarint()
+	if !c.complete() {
 		return dst
 	}
-	if properties > h.left() {
-		h.malformed = true
+	if properties > c.left() {
+		c.malformed = true
 		return dst
 	}
-	rest := h.left() - properties
+	rest := c.left() - properties
 	d.Drop = uint32(properties)
 	d.Copy = uint32(rest)
 	d.Codes = codes
-	newLength := fieldsEnd - h.bodyStart + rest
-	return h.appendWithLength(dst, newLength, fieldsEnd)
+	newLength := fieldsEnd - c.bodyStart + rest
+	return c.appendWithLength(dst, newLength, fieldsEnd)
 }
 
 // simplifyCodes replaces each failure code of a SUBACK with 0x80, the only failure code of MQTT 3.1.1 (section 3.9.3).

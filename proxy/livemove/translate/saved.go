@@ -12,7 +12,7 @@ type Saved struct {
 
 // Save returns the state of t. It shares memory with t.
 func (t *Translator) Save() *Saved {
-	s := &Saved{Up: t.toEndpoint, Down: t.toClient, Terms: t.params}
+	s := &Saved{Up: t.toEndpoint, Down: t.toClient, Terms: t.terms}
 	if t.frames != nil {
 		s.Frames = new(t.frames.Save())
 	}
@@ -21,7 +21,7 @@ func (t *Translator) Save() *Saved {
 
 // Restore returns a translator that continues from the saved state.
 func (s *Saved) Restore() *Translator {
-	t := &Translator{toEndpoint: s.Up, toClient: s.Down, params: s.Terms}
+	t := &Translator{toEndpoint: s.Up, toClient: s.Down, terms: s.Terms}
 	if s.Frames != nil {
 		t.frames = s.Frames.Restore()
 	}

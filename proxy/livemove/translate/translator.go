@@ -40,13 +40,13 @@ const (
 // endpoint that speaks MQTT 5. For an MQTT 5 client, it changes only the session expiry in DISCONNECT. It is not safe for concurrent use.
 type Translator struct {
 	toEndpoint, toClient direction
-	params               terms
+	terms                terms
 	frames               *ws.Decoder // It decodes the client's frames, and is nil without WebSocket.
 }
 
-// terms has the values from the client's CONNECT that later packets depend on.
+// terms has the values that are fixed at CONNECT, and that later packets depend on.
 type terms struct {
-	Grace  uint32 // The minimum session expiry in seconds; see [Settings]. It is 0 if the expiry was not raised to a minimum.
+	Grace  uint32 // The minimum session expiry in seconds, which lets the session survive a move. 0 means none; see [Settings].
 	Expiry uint32 // The session expiry before it was raised to Grace.
 	Level  byte   // The client's protocol level.
 	Bridge bool   // The client is another broker.
@@ -55,19 +55,19 @@ type terms struct {
 // direction is the parser state for the packets of one sender. The fields are exported because an upgrade of mqedge saves them.
 type direction struct {
 	Held    []byte // An incomplete header.
-	Drop    uint32 // How many of the next bytes are dropped.
-	Copy    uint32 // How many bytes after the dropped ones are passed on.
-	Filters uint32 // The remaining bytes of a SUBSCRIBE's topic filters, which are translated one by one.
-	Codes   bool   // The bytes to pass on are the reason codes of a SUBACK.
+	Drop    uint32 // The number of bytes to drop next.
+	Copy    uint32 // The number of bytes to pass on after that.
+	Filters uint32 // The number of bytes left of a SUBSCRIBE's topic filters, which are translated one by one.
+	Codes   bool   // Whether the bytes to pass on are the reason codes of a SUBACK.
 	Ended   bool   // Nothing more is passed on.
 }
 
 // Translates reports whether the client and the endpoint speak different versions.
-func (t *Translator) Translates() bool { return t.params.Level != mqtt.Level5 }
+func (t *Translator) Translates() bool { return t.terms.Level != mqtt.Level5 }
 
 // HasGrace reports whether the minimum session expiry, [Settings].Grace, applies to the client, so that the session outlives the
 // connection.
-func (t *Translator) HasGrace() bool { return t.params.Grace > 0 }
+func (t *Translator) HasGrace() bool { return t.terms.Grace > 0 }
 
 // FromClient appends the translation of the client's next bytes to dst. After an error, out has the translation up to the malformed packet,
 // and all later bytes are dropped.
@@ -114,7 +114,7 @@ func (t *Translator) rewrite(d *direction, dst, p []byte) (_ []byte, err error) 
 			}
 		case len(d.Held) == 0:
 			dst, used, err = t.translateHeader(d, dst, p)
-			if incomplete := used > len(p); incomplete {
+			if incomplete := used > len(p); incomplete { // used is then the number of bytes needed.
 				d.Held = append(d.Held, p...)
 				used = len(p)
 			}
@@ -151,28 +151,28 @@ func (t *Translator) translateHeader(d *direction, dst, b []byte) (_ []byte, siz
 	if inSubscribe := d.Filters > 0; inSubscribe {
 		return t.translateFilter(dst, b)
 	}
-	h := header{bytes: b, pos: 1, end: MaxHeld}
-	length := h.readVarint()
-	h.bodyStart = h.pos
-	h.end = h.pos + length
-	if h.complete() {
+	c := cursor{bytes: b, pos: 1, end: MaxHeld} // end is a placeholder until the length is read.
+	length := c.readVarint()
+	c.bodyStart = c.pos
+	c.end = c.pos + length
+	if c.complete() {
 		if d == &t.toEndpoint {
-			dst = t.translateClientHeader(dst, &h)
+			dst = t.translateClientHeader(dst, &c)
 		} else {
-			dst, err = t.translateEndpointHeader(dst, &h)
+			dst, err = t.translateEndpointHeader(dst, &c)
 		}
 	}
 	switch {
-	case h.malformed:
+	case c.malformed:
 		return dst, 0, fmt.Errorf("%w of type %d", ErrMalformed, b[0]>>4)
 	case err == io.EOF:
 		return dst, 0, err
 	}
-	return dst, h.pos, nil
+	return dst, c.pos, nil
 }
 
-// header is a cursor over the fields at the start of a packet. Once a read has run out of bytes or has failed, further reads do nothing.
-type header struct {
+// cursor reads the fields at the start of a packet. Once a read has run out of bytes or has failed, further reads do nothing.
+type cursor struct {
 	bytes          []byte // The input, which may be shorter or longer than the packet.
 	pos            int    // The end of the fields that were read. It exceeds len(bytes) if the last field is incomplete.
 	bodyStart, end int    // The offsets at which the packet's body begins and ends.
@@ -180,56 +180,56 @@ type header struct {
 }
 
 // complete reports whether all fields that were read are valid and within the bytes.
-func (h *header) complete() bool { return !h.malformed && h.pos <= len(h.bytes) }
+func (c *cursor) complete() bool { return !c.malformed && c.pos <= len(c.bytes) }
 
 // left returns the number of bytes of the packet that have not been read.
-func (h *header) left() int { return h.end - h.pos }
+func (c *cursor) left() int { return c.end - c.pos }
 
 // advance reads n bytes, and reports whether they are there. Reading beyond the end of the packet makes it malformed.
-func (h *header) advance(n int) bool {
-	if h.complete() {
-		h.malformed = n > h.left()
-		h.pos += n
+func (c *cursor) advance(n int) bool {
+	if c.complete() {
+		c.malformed = n > c.left()
+		c.pos += n
 	}
-	return h.complete()
+	return c.complete()
 }
 
 // skipString skips a string (MQTT 5.0 section 1.5.4).
-func (h *header) skipString() bool {
-	if !h.advance(2) {
+func (c *cursor) skipString() bool {
+	if !c.advance(2) {
 		return false
 	}
-	length := binary.BigEndian.Uint16(h.bytes[h.pos-2:])
-	return h.advance(int(length))
+	length := binary.BigEndian.Uint16(c.bytes[c.pos-2:])
+	return c.advance(int(length))
 }
 
 // readVarint reads a variable byte integer (MQTT 5.0 section 1.5.5).
-func (h *header) readVarint() (value int) {
-	for shift := 0; h.advance(1); shift += 7 {
-		b := h.bytes[h.pos-1]
+func (c *cursor) readVarint() (value int) {
+	for shift := 0; c.advance(1); shift += 7 {
+		b := c.bytes[c.pos-1]
 		value |= int(b&0x7f) << shift
 		if b < 0x80 {
 			break
 		}
-		h.malformed = shift == 3*7 // The fourth byte must be the last.
+		c.malformed = shift == 3*7 // The fourth byte must be the last.
 	}
 	return value
 }
 
 // skipTopicAndID reads the fields of a PUBLISH that precede its properties, and reports whether they are complete. QoS 0 has no identifier.
-func (h *header) skipTopicAndID() bool {
+func (c *cursor) skipTopicAndID() bool {
 	const qosFlags = 0x06
-	if !h.skipString() {
+	if !c.skipString() {
 		return false
 	}
-	if h.bytes[0]&qosFlags == 0 {
+	if c.bytes[0]&qosFlags == 0 {
 		return true
 	}
-	return h.advance(packetIDSize)
+	return c.advance(packetIDSize)
 }
 
 // appendWithLength appends the fixed header with a new Remaining Length, and then the body up to the offset upTo.
-func (h *header) appendWithLength(dst []byte, length, upTo int) []byte {
-	dst = binary.AppendUvarint(append(dst, h.bytes[0]), uint64(length))
-	return append(dst, h.bytes[h.bodyStart:upTo]...)
+func (c *cursor) appendWithLength(dst []byte, length, upTo int) []byte {
+	dst = binary.AppendUvarint(append(dst, c.bytes[0]), uint64(length))
+	return append(dst, c.bytes[c.bodyStart:upTo]...)
 }
