@@ -7,6 +7,7 @@ import (
 
 // This file decides whether failing logins are an outage. A few clients with wrong passwords are normal. It is a lockout if the fleet, the
 // devices that are normally connected, has gone and cannot log in again. The fleet's size is taken to be the recent peak of connections.
+// A device that makes up its client ids appears as many clients.
 
 const (
 	// period is how often History.Fleet is rotated. So the peak number of connections is remembered for between one and two periods.
@@ -14,19 +15,19 @@ const (
 	// deadConnectionTime is how long a device's dead connection may still count as open while its new logins already fail.
 	deadConnectionTime = 5 * time.Minute
 
-	// The net failures (History.Lead) are the failed minus the successful attempts. They are clamped so that only the latest attempts count.
-	minNetFailures, maxNetFailures = -5, 10
-	// If the fleet is missing, this many net failures are reported even if they come from a single device.
-	netFailuresToReport = 5
+	// History.Lead is how far failed attempts outnumber successful ones. It is clamped so that only the latest attempts count.
+	minFailureLead, maxFailureLead = -5, 10
+	// If the fleet is missing, this lead is reported even if a single device causes it.
+	failureLeadToReport = 5
 
 	// A lockout is reported when a number of devices fail without a success in between. That number is the fleet's size, clamped to these
 	// bounds. Fewer devices could fail in a row by chance.
 	minLockedOut, maxLockedOut = 2, 5
 
-	// minSignificant is the minimum for the thresholds of "many" failing clients or lost connections.
-	minSignificant = 10
-	// alwaysSignificant caps thresholds that grow with the fleet, because a [Log] holds only a few thousand failing clients.
-	alwaysSignificant = 1000
+	// minAlarmThreshold is the minimum for alarms that need "many" failing clients or lost connections.
+	minAlarmThreshold = 10
+	// maxAlarmThreshold caps the thresholds that grow with the fleet, because a [Log] holds only a few thousand failing clients.
+	maxAlarmThreshold = 1000
 )
 
 // Level is the severity of the login failures at a [Subject]. An upgrade passes the numeric values to the next process.
@@ -48,13 +49,13 @@ type History struct {
 	Cause     Failure `json:"cause,omitzero"`      // Why most of them fail.
 	Through   string  `json:"through,omitempty"`   // The name of the listener at which an attempt last failed.
 
-	Connected int       `json:"connected,omitempty"`
-	Fleet     [2]Fleet  `json:"fleet"`              // The counts of this period and of the previous one.
-	Began     time.Time `json:"began"`              // When this period began.
-	WholeAt   time.Time `json:"whole_at,omitzero"`  // When nearly all of the fleet was last connected.
-	ServedAt  time.Time `json:"served_at,omitzero"` // The latest successful login.
-	FineAt    time.Time `json:"fine_at,omitzero"`   // When the level was last Fine.
-	Lead      int       `json:"lead,omitempty"`     // The net failures: failed minus successful attempts.
+	Connected int       `json:"connected,omitempty"` // How many clients are logged in.
+	Fleet     [2]Fleet  `json:"fleet"`               // The fleet's size and logins, in this period and the previous one.
+	Began     time.Time `json:"began"`               // When this period began.
+	WholeAt   time.Time `json:"whole_at,omitzero"`   // When nearly the whole fleet was last connected.
+	ServedAt  time.Time `json:"served_at,omitzero"`  // The latest successful login.
+	FineAt    time.Time `json:"fine_at,omitzero"`    // When the level was last Fine.
+	Lead      int       `json:"lead,omitempty"`      // Failed minus successful attempts.
 
 	pausedSince time.Time // When the failures subsided although no client was served, or zero.
 }
@@ -68,8 +69,7 @@ type Fleet struct {
 // Peak returns the most connections that the subject has recently had.
 func (h *History) Peak() int { return max(h.Fleet[0].Peak, h.Fleet[1].Peak) }
 
-// lost returns how many connections are missing from the recent peak.
-func (h *History) lost() int { return h.Peak() - h.Connected }
+func (h *History) lostConnections() int { return h.Peak() - h.Connected }
 
 // logins returns how many logins the subject has recently served.
 func (h *History) logins() int { return h.Fleet[0].Logins + h.Fleet[1].Logins }
@@ -95,18 +95,18 @@ func (h *History) observe(connected int, t Tally, now time.Time) {
 		h.WholeAt = now
 	}
 	h.ServedAt = later(h.ServedAt, t.ServedAt)
-	h.Lead = min(max(h.Lead+t.Failed-t.Served, minNetFailures), maxNetFailures)
+	h.Lead = min(max(h.Lead+t.Failed-t.Served, minFailureLead), maxFailureLead)
 }
 
 // judge sets the level from the failing clients. A lower level applies at once if, since the previous call, a client has logged in or
 // an operator has blocked a failing client. Otherwise the attempts may merely have paused; see [History.keepsLevelDuringPause].
-func (h *History) judge(all failures, t Tally, now time.Time) {
+func (h *History) judge(all failingClients, t Tally, now time.Time) {
 	if h.recoveredByLiveMoves() {
 		h.Level = Fine
 		h.Lead = 0
 	}
 	level := Fine
-	var failing failures
+	var failing failingClients
 	// A lockout may last although most attempts succeed: a few backend services may log in more often than the fleet retries.
 	if h.mostFail() || h.Level == LockedOut {
 		failing = h.likelyDevices(all, now)
@@ -130,7 +130,7 @@ func (h *History) judge(all failures, t Tally, now time.Time) {
 	}
 	h.Clients = failing.clients()
 	h.Addresses = failing.addresses()
-	h.Cause = failing.cause()
+	h.Cause = failing.mostCommonCause()
 }
 
 // keepsLevelDuringPause reports whether the level stays although the attempts have paused. With a fleet it stays, because the devices may
@@ -150,18 +150,18 @@ func (h *History) recoveredByLiveMoves() bool {
 }
 
 // levelOf returns the level that these failing clients justify.
-func (h *History) levelOf(failing failures) Level {
+func (h *History) levelOf(failing failingClients) Level {
 	if h.locksOutFleet(failing) || h.locksOutBriefClients(failing) {
 		return LockedOut
 	}
 	if !h.mostFail() {
 		return Fine
 	}
-	keepsFailing := len(failing) > 0 && h.Lead >= netFailuresToReport
+	keepsFailing := len(failing) > 0 && h.Lead >= failureLeadToReport
 	if h.isMissingFleet() && keepsFailing {
 		return Refusing
 	}
-	many := min(max(h.Connected/100, minSignificant), alwaysSignificant)
+	many := min(max(h.Connected/100, minAlarmThreshold), maxAlarmThreshold)
 	if failing.clients() >= many {
 		return Refusing
 	}
@@ -170,7 +170,7 @@ func (h *History) levelOf(failing failures) Level {
 
 // locksOutFleet reports whether the fleet is missing because its logins fail, rather than because it is asleep or has gone to another
 // edge. Either of two signs is enough: several devices have begun to fail since the latest success, or half the fleet is failing.
-func (h *History) locksOutFleet(failing failures) bool {
+func (h *History) locksOutFleet(failing failingClients) bool {
 	if !h.isMissingFleet() {
 		return false
 	}
@@ -179,21 +179,21 @@ func (h *History) locksOutFleet(failing failures) bool {
 	sinceLastSuccess := failing.since(later(fleetLastConnected, h.ServedAt))
 	severalFailInARow := sinceLastSuccess.distinctDevices() >= h.enoughForLockout()
 	fleetMembers := failing.since(fleetLastConnected.Add(-deadConnectionTime))
-	halfOfFleet := min(h.Peak()/2, alwaysSignificant)
-	halfOfFleetFails := h.lost() >= minSignificant && fleetMembers.distinctDevices() >= halfOfFleet
+	halfOfFleet := min(h.Peak()/2, maxAlarmThreshold)
+	halfOfFleetFails := h.lostConnections() >= minAlarmThreshold && fleetMembers.distinctDevices() >= halfOfFleet
 	return severalFailInARow || halfOfFleetFails
 }
 
 // locksOutBriefClients detects the lockout of devices that connect only briefly, such as sensors that send one reading. Few of them are
-// connected at any time, so the number of connections hardly drops. Instead, two counts must reach the number of connected clients: the
-// recent brief logins, and the devices that have begun to fail since the latest success.
-func (h *History) locksOutBriefClients(failing failures) bool {
+// connected at any time, so the number of connections hardly drops. It reports a lockout if the brief clients that now fail are at
+// least as many as the clients that are connected, and at least minAlarmThreshold.
+func (h *History) locksOutBriefClients(failing failingClients) bool {
 	if h.isEndpoint() { // Such clients get in at another endpoint.
 		return false
 	}
 	briefLogins := h.logins() - h.Peak() // Clients that stay connected account for at most Peak logins.
-	lockedOut := min(briefLogins, failing.since(h.ServedAt).distinctDevices())
-	return lockedOut >= max(h.Connected, minSignificant)
+	failingBriefClients := min(briefLogins, failing.since(h.ServedAt).distinctDevices())
+	return failingBriefClients >= max(h.Connected, minAlarmThreshold)
 }
 
 // enoughForLockout returns how many devices must fail, without a success in between, to show that nobody gets in.

@@ -19,7 +19,8 @@ type Subject struct {
 func (s Subject) isListener() bool { return s.Listener != "" }
 func (s Subject) isEndpoint() bool { return s.Endpoint != "" }
 
-// Judge rates the logins at each subject as [Fine], [Refusing] or, at worst, [LockedOut]. The zero value is ready to use.
+// Judge rates the logins at each subject as [Fine], [Refusing] (most attempts fail) or, at worst, [LockedOut] (the usual devices are gone
+// and cannot log in again). The zero value is ready to use.
 //
 // A client passes a listener (the outermost subject), an upstream and an endpoint, so one fault can show at all three. An outer subject
 // "covers" an inner one if it fails at least as badly, and then only the outer subject is reported.
@@ -30,13 +31,13 @@ type Judge struct {
 // Update takes the reports of the listeners, by name, and the number of connections of each subject that is in service. It forgets other
 // subjects. It returns the subjects whose logins fail, except those whose failures are explained by an outer subject.
 func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now time.Time) (affected []History) {
-	tallies, failedListeners := talliesOf(reports)
-	failing := failuresOf(reports)
+	attemptCounts, listenerOfFailure := talliesOf(reports)
+	failingAt := failingClientsOf(reports)
 	j.track(connected, now)
 	for s, h := range j.histories {
-		h.observe(connected[s], tallies[s], now)
-		h.Through = cmp.Or(failedListeners[s], h.Through)
-		h.judge(failing[s], tallies[s], now)
+		h.observe(connected[s], attemptCounts[s], now)
+		h.Through = cmp.Or(listenerOfFailure[s], h.Through) // The listener through which a client last failed here.
+		h.judge(failingAt[s], attemptCounts[s], now)
 	}
 	affected = j.toReport(now)
 	j.resetCovered(now)
@@ -81,7 +82,7 @@ func (j *Judge) resetCovered(now time.Time) {
 	}
 	for _, h := range covered {
 		h.Level = Fine
-		h.Lead = min(h.Lead, 0) // Forget any surplus of failed over successful attempts.
+		h.Lead = min(h.Lead, 0) // Lead is failed minus successful attempts.
 	}
 }
 
@@ -137,27 +138,27 @@ func (j *Judge) Restore(all []History) {
 	}
 }
 
-// talliesOf adds up the attempts at each subject. failedListeners names, for each subject, one listener whose clients have failed there.
-func talliesOf(reports map[string]Report) (tallies map[Subject]Tally, failedListeners map[Subject]string) {
+// talliesOf adds up the attempts at each subject. listenerOfFailure names, for each subject, one listener whose clients have failed there.
+func talliesOf(reports map[string]Report) (tallies map[Subject]Tally, listenerOfFailure map[Subject]string) {
 	tallies = make(map[Subject]Tally)
-	failedListeners = make(map[Subject]string)
+	listenerOfFailure = make(map[Subject]string)
 	for listener, r := range reports {
 		for place, t := range r.Tallies {
 			for _, s := range subjectsOf(listener, place) {
 				tallies[s] = tallies[s].plus(t)
 				if t.Failed > 0 {
-					failedListeners[s] = listener
+					listenerOfFailure[s] = listener
 				}
 			}
 		}
 	}
-	return tallies, failedListeners
+	return tallies, listenerOfFailure
 }
 
-// failuresOf returns the failing clients of each subject. If a client has failed at one endpoint and then succeeded at another, only the
+// failingClientsOf groups the failing clients by subject. If a client has failed at one endpoint and then succeeded at another, only the
 // first endpoint is blamed.
-func failuresOf(reports map[string]Report) map[Subject]failures {
-	failing := make(map[Subject]failures)
+func failingClientsOf(reports map[string]Report) map[Subject]failingClients {
+	failing := make(map[Subject]failingClients)
 	for listener, r := range reports {
 		for i := range r.Failing {
 			f := &r.Failing[i]

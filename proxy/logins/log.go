@@ -24,7 +24,7 @@ type Log struct {
 	tallies     map[Place]Tally
 	unsettled   map[uint64]login   // Connections younger than settleTime, by connection id.
 	failing     map[uint64]Failing // By the hash of the client's name (client id or certificate name), or else of its address.
-	servedBits  map[uint64]uint64  // By address hash. Each served client sets one of the 64 bits, which estimates their number.
+	servedBits  map[uint64]uint64  // By address hash. Each served client sets one bit, so the popcount estimates the clients there.
 	servedNames map[uint64]bool    // By name hash.
 }
 
@@ -55,7 +55,7 @@ type Failing struct {
 	Attempt                 // The latest one.
 	Since, Latest time.Time // The first and the latest failure.
 	Attempts      int
-	Elsewhere     bool // Another endpoint has served the client since its latest failure.
+	Elsewhere     bool // The client was served elsewhere, by another endpoint, after its latest failure.
 	WasServed     bool // A client with its name has been served.
 	Neighbours    int  // About how many clients have been served from its address.
 }
@@ -67,7 +67,7 @@ func (l *Log) Fail(a Attempt, now time.Time) {
 	l.record(login{a, now})
 }
 
-// Block forgets the failures of a client that is now refused on purpose.
+// Block notes that an operator has blocked the client, and forgets its failures.
 func (l *Log) Block(c Client) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,7 +93,7 @@ func (l *Log) Begin(connection uint64, a Attempt, now time.Time) {
 	if a.Failure != nil {
 		l.record(login{a, now})
 	}
-	put(&l.unsettled, connection, login{a, now})
+	put(&l.unsettled, connection, login{a, now}) // Even after a failure, so that the Judge does not count it as a connected client.
 }
 
 // Cancel forgets a connection without recording a result. It is called instead of End if Begin has already recorded a failure, or if the

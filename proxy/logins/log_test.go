@@ -63,7 +63,7 @@ func TestAClientThatIsServedElsewhereCountsOnlyAgainstTheEndpointThatRefusedIt(t
 	var l Log
 	l.Fail(Attempt{device(1), atBroker, refusal}, noon)
 	l.Begin(1, Attempt{Client: device(1), Place: Place{Upstream: "emqx", Endpoint: "192.0.2.2:1883"}}, noon)
-	failing := failuresOf(map[string]Report{"mqtt": l.Report(noon.Add(time.Minute))})
+	failing := failingClientsOf(map[string]Report{"mqtt": l.Report(noon.Add(time.Minute))})
 	if endpoint := (Subject{Upstream: atBroker.Upstream, Endpoint: atBroker.Endpoint}); len(failing) != 1 || len(failing[endpoint]) != 1 {
 		t.Errorf("the failing clients are %v, want one at %v", failing, endpoint)
 	}

@@ -14,7 +14,8 @@ const (
 	persistentAttempts = 3
 	persistentFor      = 15 * time.Second
 	persistentWithin   = 3 * time.Minute // The latest attempt must be younger than this. Common libraries pause for up to two minutes.
-	// Unknown clients whose failures may be harmless (see [Doubt]) count only if minPersistent of them keep trying.
+	// A failure has a [Doubt] if it may be just a scan or a normal close. Unknown clients with such failures count only if minPersistent of
+	// them keep trying.
 	minPersistent = 5
 
 	// While half of the fleet is gone, minCrowd unknown clients that appear within crowdWindow are a crowd.
@@ -23,23 +24,23 @@ const (
 )
 
 // likelyDevices returns the failing clients that are probably devices: those that are known, keep trying, or are part of a crowd.
-func (h *History) likelyDevices(all failures, now time.Time) (devices failures) {
-	var unknown, doubtful failures
+func (h *History) likelyDevices(all failingClients, now time.Time) (devices failingClients) {
+	var unknown, doubtful failingClients
 	for _, f := range all {
 		switch {
-		case f.isNormalClose(h.lost()):
+		case f.isNormalClose(h.lostConnections()):
 			continue
 		case f.Failure.Doubt == NoDoubt && f.isKnown():
 			devices = append(devices, f)
 		case f.Failure.Doubt == NoDoubt:
 			unknown = append(unknown, f)
 		case f.isKnown():
-			// This may be a scanner that shares a load balancer's address with many devices (Neighbours). It could then count as that
-			// many failing clients. Let it count for no more than the connections that were really lost.
+			// A nameless entry counts as up to Neighbours clients, the number served from its address. That would inflate a scanner
+			// behind a load balancer, so cap the number at the connections that were really lost.
 			limited := *f
-			limited.Neighbours = min(f.Neighbours, max(h.lost(), 1))
+			limited.Neighbours = min(f.Neighbours, max(h.lostConnections(), 1))
 			devices = append(devices, &limited)
-		case failures{f}.keepTrying(now):
+		case failingClients{f}.keepTrying(now):
 			doubtful = append(doubtful, f)
 		}
 	}
@@ -50,11 +51,11 @@ func (h *History) likelyDevices(all failures, now time.Time) (devices failures) 
 }
 
 // likelyNewDevices returns the unknown clients that keep trying or are part of a crowd. It first judges all clients of one address
-// together, because a device may make up a name for each attempt. That also keeps one scanner with many names from turning all other
-// scanners into a crowd.
-func (h *History) likelyNewDevices(unknown failures, now time.Time) (devices failures) {
+// together, because a device may make up a name for each attempt. Across addresses it counts devices, not names, so that one scanner with
+// many names does not turn all other scanners into a crowd.
+func (h *History) likelyNewDevices(unknown failingClients, now time.Time) (devices failingClients) {
 	windowStart := now.Add(-crowdWindow)
-	var others failures
+	var others failingClients
 	for _, sameAddress := range unknown.byAddress() {
 		if sameAddress.keepTrying(now) || h.isCrowd(sameAddress.since(windowStart).clients()) {
 			devices = append(devices, sameAddress...)
@@ -74,21 +75,21 @@ func (h *History) isCrowd(unknownClients int) bool {
 	if h.isMissingFleet() {
 		return unknownClients >= minCrowd
 	}
-	return unknownClients >= alwaysSignificant
+	return unknownClients >= maxAlarmThreshold
 }
 
 func (f *Failing) isKnown() bool { return f.WasServed || f.Neighbours > 0 }
 
 // isNormalClose reports whether the endpoint has closed right after its response, as is normal in some protocols. But it returns false
-// for a known client if many connections were lost, which suggests that they normally stay open.
-func (f *Failing) isNormalClose(lost int) bool {
-	usedToStay := lost >= minSignificant && f.isKnown()
+// for a known client if many connections were lost, because connections are then probably meant to stay open.
+func (f *Failing) isNormalClose(lostConnections int) bool {
+	closeIsSuspicious := lostConnections >= minAlarmThreshold && f.isKnown()
 	closedAfterResponse := f.Failure.Doubt == MayBeComplete
-	return closedAfterResponse && !usedToStay
+	return closedAfterResponse && !closeIsSuspicious
 }
 
 // keepTrying reports whether these clients together have tried several times over a while, and have not given up. all must not be empty.
-func (all failures) keepTrying(now time.Time) bool {
+func (all failingClients) keepTrying(now time.Time) bool {
 	first := slices.MinFunc(all, func(a, b *Failing) int { return a.Since.Compare(b.Since) }).Since
 	var latest time.Time
 	attempts := 0
@@ -100,8 +101,8 @@ func (all failures) keepTrying(now time.Time) bool {
 	return keptTrying && now.Sub(latest) < persistentWithin
 }
 
-func (all failures) byAddress() map[uint64]failures {
-	groups := make(map[uint64]failures)
+func (all failingClients) byAddress() map[uint64]failingClients {
+	groups := make(map[uint64]failingClients)
 	for _, f := range all {
 		groups[f.Client.Address] = append(groups[f.Client.Address], f)
 	}

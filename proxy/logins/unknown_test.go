@@ -27,11 +27,11 @@ func TestWhichFailingClientsAreTakenForDevices(t *testing.T) {
 		"less than a crowd":               {clients: minCrowd - 1, attempts: 1},
 		"a former crowd":                  {clients: minCrowd, attempts: 1, silent: crowdWindow},
 		"a crowd beside the fleet":        {clients: minCrowd, attempts: 1, connected: 100},
-		"thousands beside the fleet":      {clients: alwaysSignificant, attempts: 1, connected: 100, want: alwaysSignificant},
+		"thousands beside the fleet":      {clients: maxAlarmThreshold, attempts: 1, connected: 100, want: maxAlarmThreshold},
 		"a short exchange of a lost one":  {clients: 1, attempts: 1, doubt: MayBeComplete, wasServed: true, want: 1},
 		"a short exchange without a loss": {clients: 1, attempts: 1, doubt: MayBeComplete, wasServed: true, connected: 100},
 	} {
-		var all failures
+		var all failingClients
 		for i := range test.clients {
 			all = append(all, &Failing{
 				Attempt: Attempt{Client: device(1 + i), Failure: &Failure{Doubt: test.doubt}},
