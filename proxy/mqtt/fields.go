@@ -122,8 +122,8 @@ func (f *ConnectFields) ToLevel5() bool {
 	return true
 }
 
-// Append appends the encoded packet. It avoids a temporary heap allocation for a short packet, because garbage between the small objects
-// of long-lived connections keeps their memory pages from being released.
+// Append appends the encoded packet. A short body stays on the stack, because heap garbage between the small objects of
+// long-lived connections keeps their memory pages from being released.
 func (f *ConnectFields) Append(dst []byte) []byte {
 	body := append(make([]byte, 0, 512), f.protocol...)
 	body = binary.BigEndian.AppendUint16(append(body, f.Flags), f.KeepAlive)

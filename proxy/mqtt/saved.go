@@ -18,7 +18,7 @@ type SavedStream struct {
 type SavedExchanges struct {
 	Open       uint16 // all unfinished exchanges
 	Unreleased uint8  // PUBRECs without a PUBREL yet
-	Fresh      bool   // a PUBLISH without DUP was seen
+	Fresh      bool   // a PUBLISH without DUP was seen, so later ones with DUP begin no exchange
 }
 
 // Save returns the state of f.
