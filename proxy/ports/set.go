@@ -191,7 +191,7 @@ func (u *Use) Failed(err error, now time.Time) {
 type Pair struct {
 	Source   netip.Addr
 	Endpoint netip.AddrPort
-	Used     int // ports in use
+	Used     int
 }
 
 // Pairs returns the pairs of the endpoints that have connections or were dialled recently. The set forgets the other endpoints.
