@@ -33,9 +33,8 @@
 //
 // # PROXY protocol mismatches
 //
-// After a failure, a probe may open further connections to find out whether only one side has the PROXY protocol turned on. It tries the
-// opposite setting only if the endpoint has actively rejected a connection. Otherwise an endpoint that is merely slow would log errors
-// about a missing header.
+// After a failure, a probe may open further connections to find out whether only one side has the PROXY protocol turned on; see
+// mismatch.go.
 //
 // # Closing connections
 //

@@ -13,7 +13,6 @@ import (
 
 var errClosed = errors.New("the endpoint closed the connection")
 
-// noResponse returns the error for a response that did not arrive.
 func noResponse(what string, err error) error {
 	return fmt.Errorf("no %s: %w", what, shortenNetError(err))
 }
@@ -45,9 +44,9 @@ func probeResult(ctx context.Context, err error) error {
 
 func isClosed(err error) bool { return errors.Is(err, errClosed) || dial.IsClosedByPeer(err) }
 
-// unansweredIfClosed makes err match [balancer.ErrUnanswered] if the endpoint has closed the connection, because it may only be limiting
+// markCloseAsUnanswered makes err match [balancer.ErrUnanswered] if the endpoint has closed the connection, because it may only be limiting
 // its connection rate. Use it only if no response has arrived.
-func unansweredIfClosed(err error) error {
+func markCloseAsUnanswered(err error) error {
 	if isClosed(err) {
 		return dial.Unanswered(err)
 	}

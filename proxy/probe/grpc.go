@@ -42,14 +42,15 @@ func (p GRPC) probe(ctx context.Context, addr string) error {
 	if err := conn.startProxyAndTLS(); err != nil {
 		return err
 	}
-	c, err := p.clientOver(conn, addr)
+	client, err := p.clientOver(conn, addr)
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	calls, response := p.Dialer.Calls, new(grpc_health_v1.HealthCheckResponse)
-	err = c.Invoke(ctx, calls.AddPath+grpc_health_v1.Health_Check_FullMethodName, &grpc_health_v1.HealthCheckRequest{}, response,
-		grpc.PerRPCCredentials(callHeaders(calls.Own)))
+	defer client.Close()
+	callSettings, response := p.Dialer.Calls, new(grpc_health_v1.HealthCheckResponse)
+	pathPrefix, configuredHeaders := callSettings.AddPath, callSettings.Own
+	err = client.Invoke(ctx, pathPrefix+grpc_health_v1.Health_Check_FullMethodName, &grpc_health_v1.HealthCheckRequest{}, response,
+		grpc.PerRPCCredentials(callHeaders(configuredHeaders)))
 	s := status.Convert(err)
 	switch s.Code() {
 	case codes.OK:
@@ -66,22 +67,22 @@ func (p GRPC) probe(ctx context.Context, addr string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("grpc.health.v1: %s", calls.Redact(s.Message()))
+	return fmt.Errorf("grpc.health.v1: %s", callSettings.Redact(s.Message()))
 }
 
 // clientOver returns a client that uses conn and makes no connection of its own. The caller still has to close conn.
-func (p GRPC) clientOver(c *conn, addr string) (*grpc.ClientConn, error) {
+func (p GRPC) clientOver(conn *conn, addr string) (*grpc.ClientConn, error) {
 	security := insecure.NewCredentials()
 	if p.Dialer.TLS != nil {
 		security = handshakeDone{credentials.NewTLS(nil)}
 	}
-	stream := c.Conn.Conn
+	tcpOrTLS := conn.Conn.Conn
 	var used atomic.Bool
 	dialOnce := func(context.Context, string) (net.Conn, error) {
 		if used.Swap(true) {
 			return nil, errClosed
 		}
-		return stream, nil
+		return tcpOrTLS, nil
 	}
 	return grpc.NewClient("passthrough:///"+addr, grpc.WithContextDialer(dialOnce), grpc.WithTransportCredentials(security),
 		grpc.WithAuthority(p.Dialer.AuthorityOf(addr)), grpc.WithUserAgent("mqedge-probe"), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
@@ -105,7 +106,7 @@ func (h callHeaders) GetRequestMetadata(context.Context, ...string) (map[string]
 func (callHeaders) RequireTransportSecurity() bool { return false }
 
 // handshakeDone tells grpc-go that a connection has TLS already, so that its requests get the right scheme. The dialler has made the
-// handshake, so a probe accepts the same peers as calls do. grpc-go's own handshake would refuse a peer without ALPN.
+// handshake, so a probe accepts the same peers as forwarded calls do. grpc-go's own handshake would refuse a peer without ALPN.
 type handshakeDone struct {
 	credentials.TransportCredentials
 }

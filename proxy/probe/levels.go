@@ -12,20 +12,24 @@ import (
 // This file finds out whether a broker speaks MQTT 5.0 or only 3.1.1.
 
 const (
-	// level311TTL is how long an endpoint that has needed MQTT 3.1.1 is probed only with that version. Old brokers log 5.0 as an error.
+	autoLevel = 0 // The MQTT.Level that lets the probe choose.
+
+	// level311TTL is how long an endpoint that has needed MQTT 3.1.1 is probed with that version. This spares old brokers from logging an
+	// error for each attempt with 5.0.
 	level311TTL = 10 * time.Minute
 	// level5TTL is how long a CONNACK of MQTT 5.0 proves that the endpoint speaks 5.0. In that time, a closed connection counts as a
 	// failure, and causes no fallback to 3.1.1.
 	level5TTL = time.Minute
 )
 
-// negotiate probes with MQTT 5.0, falls back to 3.1.1 if the endpoint does not seem to speak 5.0, and caches the level that works.
+// tryMQTTVersions probes with MQTT 5.0, and falls back to 3.1.1 if the endpoint does not seem to speak 5.0. It caches the level that works
+// in m.Memory, for later probes.
 //
 // 3.1.1 may be cached by mistake, because an EMQX at its connection limit closes connections just as an old broker does. The mistake
 // matters when a probe fails: only 5.0 has separate codes for a busy, an evacuating and a failing node. So after a failure with the cached
 // 3.1.1, the probe tries 5.0 again.
-func (m MQTT) negotiate(ctx context.Context, addr string) attempt {
-	if m.Level != 0 {
+func (m MQTT) tryMQTTVersions(ctx context.Context, addr string) attempt {
+	if m.Level != autoLevel {
 		return m.try(ctx, addr, m.Level)
 	}
 	cachedLevel := m.Memory.levels.get(addr)
@@ -35,17 +39,17 @@ func (m MQTT) negotiate(ctx context.Context, addr string) attempt {
 			m.Memory.levels.delete(addr)
 		}
 		if with311.err == nil || isDialError(with311.err) || errors.Is(with311.err, os.ErrDeadlineExceeded) {
-			return with311
+			return with311 // After a dial error or a timeout, 5.0 is unlikely to do better.
 		}
 	}
 	with5 := m.try(ctx, addr, mqtt.Level5)
-	closedLikeOldBroker := !with5.understood && isClosed(with5.err) && cachedLevel != mqtt.Level5
+	closedLikeOldBroker := !with5.endpointParsedRequest && isClosed(with5.err) && cachedLevel != mqtt.Level5
 	switch {
 	case with5.response.rejectsLevel(), closedLikeOldBroker:
 		return m.fallBack(ctx, addr, with5)
 	case with5.response.level == mqtt.Level5:
 		m.Memory.levels.set(addr, mqtt.Level5, level5TTL)
-	case isDialError(with5.err): // Another broker may take the address.
+	case isDialError(with5.err): // The broker may be replaced by one with another version.
 		m.Memory.levels.delete(addr)
 	}
 	return with5

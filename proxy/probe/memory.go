@@ -11,8 +11,8 @@ const sweepInterval = 10 * time.Minute
 
 // Memory is what [MQTT] health checks have learned about endpoints. The zero value is ready to use. It is safe for concurrent use.
 type Memory struct {
-	levels ttlCache[byte]       // The version of MQTT that an endpoint speaks.
-	logins ttlCache[loginState] // Which kind of probe to send to an endpoint if there are no credentials.
+	levels      ttlCache[byte]       // The version of MQTT that an endpoint speaks.
+	loginStates ttlCache[loginState] // Which kind of probe to send to an endpoint if there are no credentials.
 }
 
 // ttlCache keeps a value for each endpoint address, for a limited time.

@@ -49,7 +49,7 @@ func (l Login) SurvivesTakeover(ctx context.Context, from, to string, expiry uin
 	return second.sessionPresent, nil
 }
 
-// ErrNoSharing is the error of [Login.TrySubscription] if the broker does not support shared subscriptions for a session with that expiry.
+// ErrNoSharing is the error of [Login.TrySubscription] if the broker does not support shared subscriptions with the given session expiry.
 // A refusal by an ACL has another SUBACK code.
 const ErrNoSharing = subscriptionRefused(0x9e)
 

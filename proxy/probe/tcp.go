@@ -13,8 +13,8 @@ import (
 const settleTime = 50 * time.Millisecond
 
 // TCP is the prober that speaks no application protocol. It connects, sends the PROXY header and performs the TLS handshake if the dialler
-// has them, and succeeds if the connection then stays open for 50 ms. It cannot detect a hung process, because the kernel accepts
-// connections for that process.
+// has them, and succeeds if the connection then stays open for settleTime. It cannot detect a hung process, because the kernel still
+// accepts connections.
 type TCP struct {
 	Dialer dial.Dialer
 }
@@ -25,7 +25,7 @@ func (p TCP) Probe(ctx context.Context, addr string) error {
 	defer cancel()
 	c, err := p.open(ctx, addr)
 	if err != nil {
-		return probeResult(ctx, unansweredIfClosed(err))
+		return probeResult(ctx, markCloseAsUnanswered(err))
 	}
 	c.closeWithFIN()
 	return nil
