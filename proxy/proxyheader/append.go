@@ -18,7 +18,7 @@ func (h *Header) Append(dst []byte, version byte) []byte {
 	return appendHeaderV2(dst, source, destination, &h.TLS)
 }
 
-// appendHeaderV1 appends a header as in section 2.1. Both addresses must be of the same family.
+// appendHeaderV1 appends a header as in section 2.1 of the PROXY specification. Both addresses must be of the same family.
 func appendHeaderV1(dst []byte, source, destination netip.AddrPort) []byte {
 	dst = append(dst, "PROXY TCP4 "...)
 	if source.Addr().Is6() {
@@ -31,7 +31,7 @@ func appendHeaderV1(dst []byte, source, destination netip.AddrPort) []byte {
 }
 
 // appendHeaderV2 appends a header as in section 2.2. Both addresses must be of the same family.
-func appendHeaderV2(dst []byte, source, destination netip.AddrPort, names *TLS) []byte {
+func appendHeaderV2(dst []byte, source, destination netip.AddrPort, tlsInfo *TLS) []byte {
 	const proxy, tcp4, tcp6 = 0x21, 0x11, 0x21 // version 2 with the command PROXY; TCP over IPv4; TCP over IPv6
 	family := byte(tcp6)
 	if source.Addr().Is4() {
@@ -44,7 +44,7 @@ func appendHeaderV2(dst []byte, source, destination netip.AddrPort, names *TLS) 
 	dst = append(dst, destination.Addr().AsSlice()...)
 	dst = binary.BigEndian.AppendUint16(dst, source.Port())
 	dst = binary.BigEndian.AppendUint16(dst, destination.Port())
-	dst = names.appendTLVs(dst)
+	dst = tlsInfo.appendTLVs(dst)
 	setLength(dst, body)
 	return dst
 }

@@ -19,45 +19,50 @@ type TLS struct {
 	Verified         bool   // the client sent a certificate, and it was verified
 }
 
+const (
+	sslFixedSize = 5 // An SSL extension begins with a flags byte and a 32-bit verify field.
+	verifyOK     = 0
+)
+
 // readTLS reads the extensions. ALPN and the server name need no SSL extension. But if an SSL extension says that the client did not use
 // TLS, the result is empty.
-func readTLS(tlvs []proxyproto.TLV) (names TLS) {
+func readTLS(tlvs []proxyproto.TLV) (t TLS) {
 	for _, tlv := range tlvs {
 		switch tlv.Type {
 		case proxyproto.PP2_TYPE_ALPN:
-			names.ALPN = string(tlv.Value)
+			t.ALPN = string(tlv.Value)
 		case proxyproto.PP2_TYPE_AUTHORITY:
-			names.ServerName = string(tlv.Value)
+			t.ServerName = string(tlv.Value)
 		case proxyproto.PP2_TYPE_SSL:
-			if len(tlv.Value) < 5 || tlv.Value[0]&tlvparse.PP2_BITFIELD_CLIENT_SSL == 0 {
+			if len(tlv.Value) < sslFixedSize || tlv.Value[0]&tlvparse.PP2_BITFIELD_CLIENT_SSL == 0 {
 				return TLS{}
 			}
-			names.readSSL(tlv.Value)
+			t.readSSL(tlv.Value)
 		}
 	}
-	return names
+	return t
 }
 
 // readSSL reads the value of an SSL extension (section 2.2.6). The common name of a certificate that the load balancer
 // did not verify is ignored.
-func (n *TLS) readSSL(value []byte) {
+func (t *TLS) readSSL(value []byte) {
 	const certificate = tlvparse.PP2_BITFIELD_CLIENT_CERT_CONN | tlvparse.PP2_BITFIELD_CLIENT_CERT_SESS
-	n.Version = "TLS" // in case the extension names no version
-	n.Verified = value[0]&certificate != 0 && binary.BigEndian.Uint32(value[1:]) == 0
-	inner, err := proxyproto.SplitTLVs(value[5:])
+	t.Version = "TLS" // in case the extension names no version
+	t.Verified = value[0]&certificate != 0 && binary.BigEndian.Uint32(value[1:]) == verifyOK
+	inner, err := proxyproto.SplitTLVs(value[sslFixedSize:])
 	if err != nil {
-		n.Verified = false
+		t.Verified = false
 		return
 	}
 	for _, tlv := range inner {
 		switch tlv.Type {
 		case proxyproto.PP2_SUBTYPE_SSL_VERSION:
-			n.Version = cmp.Or(string(tlv.Value), n.Version)
+			t.Version = cmp.Or(string(tlv.Value), t.Version)
 		case proxyproto.PP2_SUBTYPE_SSL_CIPHER:
-			n.Cipher = string(tlv.Value)
+			t.Cipher = string(tlv.Value)
 		case proxyproto.PP2_SUBTYPE_SSL_CN:
-			if n.Verified {
-				n.CommonName = string(tlv.Value)
+			if t.Verified {
+				t.CommonName = string(tlv.Value)
 			}
 		}
 	}
@@ -65,23 +70,23 @@ func (n *TLS) readSSL(value []byte) {
 
 // appendTLVs appends the extensions for an endpoint. EMQX can use the common name as the user name, and does not check the verify field. So
 // an unverified name is never sent.
-func (n *TLS) appendTLVs(dst []byte) []byte {
-	dst = appendText(dst, proxyproto.PP2_TYPE_ALPN, n.ALPN)
-	dst = appendText(dst, proxyproto.PP2_TYPE_AUTHORITY, n.ServerName)
-	if n.Version == "" {
+func (t *TLS) appendTLVs(dst []byte) []byte {
+	dst = appendText(dst, proxyproto.PP2_TYPE_ALPN, t.ALPN)
+	dst = appendText(dst, proxyproto.PP2_TYPE_AUTHORITY, t.ServerName)
+	if t.Version == "" {
 		return dst
 	}
 	client, verify, commonName := tlvparse.PP2_BITFIELD_CLIENT_SSL, uint32(1), ""
-	if n.Verified {
+	if t.Verified {
 		client |= tlvparse.PP2_BITFIELD_CLIENT_CERT_CONN | tlvparse.PP2_BITFIELD_CLIENT_CERT_SESS
-		verify, commonName = 0, n.CommonName // A verify field of 0 means success (section 2.2.6).
+		verify, commonName = verifyOK, t.CommonName
 	}
 	dst = append(dst, byte(proxyproto.PP2_TYPE_SSL), 0, 0)
 	body := len(dst)
 	dst = append(dst, client)
 	dst = binary.BigEndian.AppendUint32(dst, verify)
-	dst = appendText(dst, proxyproto.PP2_SUBTYPE_SSL_VERSION, n.Version)
-	dst = appendText(dst, proxyproto.PP2_SUBTYPE_SSL_CIPHER, n.Cipher)
+	dst = appendText(dst, proxyproto.PP2_SUBTYPE_SSL_VERSION, t.Version)
+	dst = appendText(dst, proxyproto.PP2_SUBTYPE_SSL_CIPHER, t.Cipher)
 	dst = appendText(dst, proxyproto.PP2_SUBTYPE_SSL_CN, commonName)
 	setLength(dst, body)
 	return dst
