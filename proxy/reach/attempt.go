@@ -17,7 +17,7 @@ const overdueAfter = 3 * time.Second
 // Response is what an endpoint has sent after CONNECT.
 type Response struct {
 	mqtt.Connack
-	Complete bool   // Connack is valid. A packet that exceeds [Login].MaxResponse is passed on unparsed instead.
+	Complete bool   // Whether Connack was parsed. A packet that exceeds [Login].MaxResponse is passed on unparsed.
 	Bytes    []byte // All that was read, for the client.
 
 	Translated bool // The client's CONNECT was translated to MQTT 5, so Bytes are MQTT 5.
@@ -28,7 +28,7 @@ type attempt struct {
 	conn         dial.Conn
 	lease        balancer.Lease
 	login        *Login
-	connect      []byte        // The CONNECT that the endpoint gets.
+	connect      []byte        // The CONNECT that the endpoint gets. Empty for a TCP client.
 	level        byte          // The protocol level in connect.
 	connectTime  time.Duration // The time spent on connecting and sending CONNECT, excluding holdTime.
 	holdTime     time.Duration // How long a live move waited in [Takeover].Hold.
@@ -59,7 +59,7 @@ func (l *Login) awaitConnack() (Response, error) {
 	case err == nil:
 		return l.judgeConnack(r)
 	case errors.Is(err, mqtt.ErrTooLarge): // The packet is passed on unparsed, and the client and the endpoint continue.
-		l.recordResponse(r.ReasonCode)
+		l.recordResponse(r.ReasonCode) // The code is still 0, so the pool counts the login as accepted.
 		return r, nil
 	case errors.Is(err, mqtt.ErrNotConnack), gaveUpWaiting(err):
 		return Response{}, err
@@ -136,7 +136,8 @@ func (a *attempt) Read(b []byte) (int, error) {
 			return n, err
 		}
 		a.lease.Suspect()
-		a.lease.LoginOverdue(a.login.Search.Key, a.login.clientKeyForPool(), time.Since(a.waitingSince))
+		hashKey := a.login.Search.Key
+		a.lease.LoginOverdue(hashKey, a.login.clientKeyForPool(), time.Since(a.waitingSince))
 		switch {
 		case a.login.Client.Left():
 			return 0, ErrClientLeft

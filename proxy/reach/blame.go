@@ -13,7 +13,7 @@ import (
 // This file decides whether a failed login counts against the endpoint's health. A bad client must not get a working endpoint ejected.
 // The verdict is reported by ending the lease, which is the pool's reservation of one connection.
 
-// noBlame ends a lease without affecting the endpoint's health.
+// noBlame ends a lease without affecting the endpoint's health. "Broken" refers to the connection.
 const noBlame = balancer.Broken
 
 // suspect is an endpoint that received CONNECT, or a WebSocket request, and did not serve the client. The endpoint or the client may be
@@ -41,7 +41,7 @@ func (s *suspect) detectClusterStall(next *balancer.Lease) {
 // Otherwise the pool probes the endpoint.
 func (s *suspect) settle(accepted bool) {
 	if accepted && !s.clusterStalled {
-		s.lease.RefusedTo(s.client, s.err)
+		s.lease.RefusedTo(s.client, s.err) // Counts once per client.
 		return
 	}
 	s.lease.DoneError(balancer.Unserved, s.err)
@@ -59,13 +59,13 @@ func (l *Login) blameOrDefer(err error, lasted time.Duration) {
 		a.lease.DoneError(outcomeOf(err), err)
 		return
 	}
-	waited := lasted - a.connectTime - a.holdTime
+	waited := lasted - a.connectTime - a.holdTime // holdTime was spent preparing a live move.
 	l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.clientKeyForPool(), err: err, waited: waited})
 	a.lease = balancer.Lease{}
 }
 
-// clientKeyForPool identifies the client to the pool, which counts repeated failures of one client only once. The key is the client id if
-// CONNECT was sent, and otherwise the IP address. A browser invents a new id for each attempt, so its ids would look like many clients.
+// clientKeyForPool identifies the client to the pool, which counts repeated failures of one client only once. Before CONNECT is sent, as
+// in a failed WebSocket upgrade, it uses the IP address instead of the client id: a browser invents a new id for each attempt.
 func (l *Login) clientKeyForPool() balancer.Key {
 	if l.ClientKey != 0 && l.current.connectSent {
 		return l.ClientKey
@@ -101,12 +101,12 @@ func isClientGone(err error) bool { return err == ErrClientLeft || err == ErrCli
 func hasAnswered(err error) bool {
 	_, refused := errors.AsType[*Declined](err)
 	_, notUpgraded := errors.AsType[*ws.StatusError](err)
-	return refused || notUpgraded || err == errNoSession
+	return refused || notUpgraded || err == errNoSession // The last is a CONNACK without Session Present.
 }
 
 // outcomeOf returns the outcome of a failed attempt whose endpoint does not become a suspect.
 func outcomeOf(err error) balancer.Outcome {
-	if err == errEjected || hasAnswered(err) {
+	if err == errEjected || hasAnswered(err) { // errEjected: the pool already knows of the endpoint's problem.
 		return noBlame
 	}
 	return dial.Outcome(err)

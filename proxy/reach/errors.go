@@ -82,7 +82,7 @@ func remedyFor(err error) string {
 	case errors.Is(err, errNoUpgrade) && !dial.IsTimeout(err):
 		return "check that the endpoint is EMQX's WebSocket port (usually 8083, not 1883), that it is below its max_connections, and that " +
 			"EMQX and send_proxy agree about the PROXY protocol"
-	case errors.Is(err, errNoConnack), dial.IsClosedByPeer(err): // The reset of a full node can arrive before CONNECT is sent.
+	case errors.Is(err, errNoConnack), dial.IsClosedByPeer(err): // A full node's TCP reset can arrive before CONNECT is sent.
 		return "check EMQX's log, its max_connections and max_conn_rate, and that EMQX and send_proxy agree about the PROXY protocol; " +
 			"with tls, check that this is a TLS port; EMQX also closes while it starts, and from 6.3 for a CONNECT that mqtt.strict_mode rejects"
 	case dial.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):

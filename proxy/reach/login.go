@@ -1,5 +1,5 @@
 // Package reach finds an endpoint that accepts a new MQTT or TCP client. Package proxy uses it for each new client, and package livemove
-// uses it to log a connected client in at another node. Start reading at [Login.Run].
+// uses it to log a connected client in at another node (a "live move"). Start reading at [Login.Run].
 //
 // A [Login] picks an endpoint, connects to it, sends the PROXY header and the client's CONNECT, and waits for the CONNACK. If the endpoint
 // fails, the Login tries the next endpoint, while the client keeps waiting.
@@ -65,7 +65,7 @@ type Login struct {
 	Header   []byte // The PROXY header, if any. Run may append to it, to send it in one write with the next bytes.
 
 	Timeout     time.Duration // How long each endpoint may take to respond. It also limits retries; see retryGrace.
-	MaxTimeout  time.Duration // The wait is extended from Timeout up to this limit while no faster endpoint can be tried.
+	MaxTimeout  time.Duration // The limit if the wait is extended beyond Timeout; see [Login.decideToKeepWaiting].
 	OneEndpoint bool          // Once any bytes were sent to an endpoint, no other is tried.
 
 	Upgrade       Upgrade        // nil without WebSocket
@@ -77,10 +77,10 @@ type Login struct {
 	Level       byte   // The protocol level in Connect.
 	Translated  []byte // Connect translated to MQTT 5, or nil. See [Login.try].
 	Client      Client
-	Takeover    Takeover     // nil except in a live move.
+	Takeover    Takeover     // Coordinates the login with a live move. Otherwise nil.
 	ClientKey   balancer.Key // Identifies a client that chose its own id. If it is 0, From identifies the client.
 	MaxResponse int          // The maximum size of CONNACK in bytes.
-	Buffer      []byte       // Receives the response if it is large enough. It may be nil.
+	Buffer      []byte       // Optional space for the response, used if the response fits.
 
 	current        attempt
 	searchBegan    time.Time
@@ -90,9 +90,9 @@ type Login struct {
 	failed         []accesslog.Attempt
 	authenticating bool // The client has received an AUTH packet, so no other endpoint can serve it.
 
-	// With these, logIn gives up early on an unanswered SYN. As local variables, they would be allocated for every connection.
-	watched dial.Dialer
-	watch   balancer.Watch
+	// These make a dial give up early on an unanswered SYN. As local variables, they would be allocated for every connection.
+	watchedDialer dial.Dialer
+	synWatch      balancer.Watch
 }
 
 // Endpoint is a connection to an endpoint that has accepted a client. Its owner ends the lease and releases the source port.
@@ -102,7 +102,7 @@ type Endpoint struct {
 	Source      ports.Use
 	ConnectTime time.Duration
 	Sent        int    // The number of bytes that the endpoint has been sent.
-	Unread      []byte // Bytes that were read beyond the WebSocket handshake. It is empty if there was a CONNECT.
+	Unread      []byte // Bytes received after the WebSocket handshake, still to be relayed. Empty if there was a CONNECT.
 }
 
 // Release releases the source port and the lease of a closed connection, without affecting the endpoint's health.
@@ -114,7 +114,9 @@ func (e *Endpoint) Release() {
 // Run tries endpoints until one accepts the connection and, if there is a CONNECT, responds to it. The error is an [*Error] if all that
 // were tried have failed. Otherwise it is [balancer.ErrNoEndpoint], [ErrCanceled], [ErrClientLeft] or [ErrClientSilent].
 func (l *Login) Run() (Endpoint, Response, error) {
-	l.Search.Harmless = l.Takeover != nil // A live move may try endpoints that refuse logins: the client notices no refusal.
+	// In a live move, a refusal is harmless to the client, so endpoints that have refused logins stay eligible.
+	l.Search.Harmless = l.Takeover != nil
+	// NoRetry: no other endpoint is tried if one accepts the connection and then closes it.
 	l.Search.NoRetry = len(l.Connect) == 0 || l.OneEndpoint || l.Search.Tries == 1
 	e, r, err := l.tryEach()
 	accepted := err == nil && r.Complete && r.ReasonCode == 0
@@ -139,7 +141,7 @@ func (l *Login) Abandon() {
 // Failed returns the attempts of Run that have failed.
 func (l *Login) Failed() []accesslog.Attempt { return l.failed }
 
-// Started returns when the last attempt of Run began.
+// Started returns the start time of Run's last attempt.
 func (l *Login) Started() time.Time { return l.attemptBegan }
 
 // tryEach tries one endpoint after the other, until one has served the client, the client is gone, or no other may be tried.
@@ -207,9 +209,9 @@ func (l *Login) logIn(connect []byte, level byte) (Response, error) {
 	addr := l.address()
 	a.connect = connect
 	a.level = level
-	l.watch = l.Search.Watch(&a.lease)
-	l.watched = l.Dialer.Watched(&l.watch)
-	if err := l.connect(&l.watched, addr); err != nil {
+	l.synWatch = l.Search.Watch(&a.lease)
+	l.watchedDialer = l.Dialer.Watched(&l.synWatch)
+	if err := l.connect(&l.watchedDialer, addr); err != nil {
 		return Response{}, err
 	}
 	a.lease.Established(a.connectTime)

@@ -13,14 +13,14 @@ import (
 // Takeover connects a [Login] to a live move. In a live move, the client stays connected to mqedge, while mqedge sends its CONNECT to
 // another node to take the session over. The attempt fails if that node does not find the session. Package livemove implements Takeover.
 type Takeover interface {
-	// Hold is called before each CONNECT. It waits until the client's packets are held back, so that the CONNECT may take the session over.
+	// Hold waits until the client's packets are held back, so that a CONNECT may take the session over.
 	// It returns false if the move is over, and no further endpoint is then tried.
 	Hold() bool
 	// Failed reports a CONNECT that has not taken the session over; see [takeover.Move.Failed]. leftEmpty means that the CONNECT has
 	// created an empty session on the endpoint, which could not be discarded.
 	Failed(why takeover.Reason, addr string, leftEmpty bool)
-	// CleanConnect returns the CONNECT that discards the client's session, framed like [Login].Connect. It returns nil if the client has gone,
-	// because that CONNECT could then close the client's next connection.
+	// CleanConnect returns the CONNECT that discards the client's session, in WebSocket frames if needed. It returns nil if the client has
+	// gone, because that CONNECT could then close the client's next connection.
 	CleanConnect() []byte
 }
 
@@ -55,7 +55,8 @@ func (l *Login) undoEmptyLogin(r Response) error {
 		discarded = l.discard(a.lease)
 	}
 	l.Takeover.Failed(takeover.SessionMissing, a.lease.Addr(), !discarded)
-	if moveIsOver := !l.Takeover.Hold(); moveIsOver { // The session may really have ended, so do not blame the endpoint.
+	// If the move has ended meanwhile, the session may have ended on the old node too. The endpoint is then not to blame.
+	if moveIsOver := !l.Takeover.Hold(); moveIsOver {
 		return ErrCanceled
 	}
 	return errNoSession
@@ -70,7 +71,7 @@ func (l *Login) reportFailedTakeover(err error) error {
 		reason = takeover.Refused
 	case err == ErrClientLeft:
 		reason = takeover.Closing
-	case l.Client.Left() && l.Caller.Canceled(): // Canceling the move has reset the connection to the endpoint.
+	case l.Client.Left() && l.Caller.Canceled(): // Left is also true once the move has ended, which resets this connection.
 		err = ErrCanceled
 	case errors.Is(err, errClosed):
 		reason = takeover.NewNodeClosed
@@ -126,7 +127,7 @@ func (l *Login) PublishWill(lease balancer.Lease, resumes bool) {
 		c.SetDeadline(time.Now().Add(logoutTimeout))
 		c.CloseWrite()
 		io.Copy(io.Discard, c)
-		l.discard(lease) // Ending the empty session publishes the will.
+		l.discard(lease) // A Will Delay Interval holds the will back, unless the session ends.
 	}
 }
 
@@ -140,14 +141,14 @@ func (l Login) extraLogin(lease balancer.Lease, connect []byte) (_ *Login, r Res
 	if err != nil {
 		return nil, r, false
 	}
-	responded := false
+	readReturned := false
 	defer func() {
-		if !responded { // There was a panic, and [Login.Abandon] does not know this copy.
+		if !readReturned { // There was a panic, and [Login.Abandon] does not know this copy.
 			l.current.conn.Reset()
 		}
 	}()
 	r, err = l.readConnack()
-	responded = true
+	readReturned = true
 	if err != nil {
 		l.current.abandon(err)
 		return &l, r, false

@@ -2,12 +2,12 @@ package reach
 
 import "time"
 
-// decideToKeepWaiting is called at least every overdueAfter while the current endpoint has not responded to CONNECT. It reports whether to
-// go on waiting, and records in l.extension how much of the wait is exempt from the time limit for retries.
+// decideToKeepWaiting is called every few seconds while the current endpoint has not responded to CONNECT. It reports whether to go on
+// waiting, and updates l.extension for [Login.isTooLateForAnother].
 //
 // The wait normally ends after [Login].Timeout. But all endpoints may be slow, for example because they share an authentication database.
-// Starting again elsewhere would then only lose this login's progress and add load. So the wait is extended, up to MaxTimeout, unless a
-// faster endpoint can still be tried.
+// Starting again elsewhere would then only lose this login's progress and add load. So the wait is extended, up to MaxTimeout, unless an
+// endpoint without recent slow logins can still be tried.
 func (l *Login) decideToKeepWaiting() bool {
 	a := &l.current
 	waited := time.Since(a.waitingSince)
@@ -15,7 +15,7 @@ func (l *Login) decideToKeepWaiting() bool {
 		return true
 	}
 	if waited >= l.MaxTimeout {
-		l.extension = 0 // The client must not repeat such a long wait at another endpoint.
+		l.extension = 0 // The whole wait now counts in isTooLateForAnother, so that it is not repeated elsewhere.
 		return false
 	}
 	l.extension = waited - l.Timeout
@@ -32,7 +32,7 @@ func (l *Login) nextReadTimeout() time.Duration {
 	return min(overdueAfter, l.MaxTimeout-waited)
 }
 
-// isTooLateForAnother reports whether it is too late to try another endpoint. The extension of a wait beyond Timeout does not count.
+// isTooLateForAnother applies the time limit for retries. l.extension, the part of a wait beyond Timeout, does not count.
 func (l *Login) isTooLateForAnother() bool {
 	return time.Since(l.searchBegan)-l.extension > l.Timeout+retryGrace
 }
