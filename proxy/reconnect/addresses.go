@@ -28,7 +28,7 @@ type Address struct {
 	Time   time.Time `json:"time"`       // when the latest one ended
 }
 
-// addressTable finds such addresses in two stages. Each address first gets only a small counter. After a few connections
+// addressTable finds each [Address] in two stages. Each address first gets only a small counter. After a few connections
 // (counterLimit), it gets an addressRecord, which counts on towards addressThreshold. The zero value is empty and ready.
 type addressTable [shards]addressShard
 

@@ -6,7 +6,7 @@ import "time"
 // first gets only a small counter.
 
 const (
-	// The next connection after counterLimit creates a Record. A device that connects once a minute never fills its counter.
+	// After counterLimit connections within a Window, the next one creates a Record. One connection a minute stays below that.
 	counterLimit = 6
 
 	countBits = 3
@@ -16,7 +16,7 @@ const (
 	bucketsPerShard = 512 // at most 2 MiB and 262,144 counters in all shards
 )
 
-// counter counts the connections of one key, the hash of a client id or an address, in a [Window]. The zero value is unused.
+// counter counts the connections of one key, the hash of a client id or an address, in a [Window]. The zero value is a free slot.
 type counter struct {
 	tagAndCount uint32 // the tag, which is the high bits of the key, and the count in the lowest countBits
 	first       uint32 // when the first of the connections ended, in Unix seconds
