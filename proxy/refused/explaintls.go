@@ -12,7 +12,6 @@ import (
 	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
-// explainTLS explains a handshake that failed.
 func explainTLS(err error, f Facts) Explanation {
 	if errors.Is(err, certs.ErrRevoked) {
 		return clientCertRevoked
@@ -21,12 +20,13 @@ func explainTLS(err error, f Facts) Explanation {
 		return explainClientCertificate(bad, time.Now())
 	}
 	text := tlserror.Of(err)
-	if offered := f.TLSVersion; offered != 0 && text.Has(tlserror.UnsupportedVersions) {
+	const unknownVersion = 0
+	if newestOffered := f.TLSVersion; newestOffered != unknownVersion && text.Has(tlserror.UnsupportedVersions) {
 		remedy := "set tls.min_version"
-		if offered == tls.VersionTLS13 {
+		if newestOffered == tls.VersionTLS13 { // No minimum can exclude the newest version.
 			remedy = "raise tls.max_version"
 		}
-		return Explanation{tls.VersionName(offered) + " is not accepted", remedy}
+		return Explanation{tls.VersionName(newestOffered) + " is not accepted", remedy}
 	}
 	if failedBecauseOfCurve(text, f) {
 		return explainCurve(f.Curve)
@@ -36,11 +36,12 @@ func explainTLS(err error, f Facts) Explanation {
 			continue
 		}
 		rejectsCertificate := e.Explanation == serverCertUntrusted || e.Explanation == serverCertExpired
-		chainIsNotValidNow, clientMayLackCurve := f.Invalid != nil, f.Curve != nil
+		serverChainIsNotValidNow, clientMayLackCurve := f.Invalid != nil, f.Curve != nil
+		// Say "rejected" instead of "does not trust" if the dates or an elliptic curve in the server's chain may be the cause.
 		switch {
-		case rejectsCertificate && chainIsNotValidNow:
+		case rejectsCertificate && serverChainIsNotValidNow:
 			return explainInvalidChain("the client rejected the server's certificate", f.Invalid)
-		case e.Explanation == serverCertUntrusted && clientMayLackCurve: // The chain's elliptic curve may be the cause, not distrust.
+		case e.Explanation == serverCertUntrusted && clientMayLackCurve:
 			return explainRejection(Explanation{"the client rejected the server's certificate", remedyUntrusted}, f)
 		case e.Explanation == serverCertUntrusted:
 			return explainRejection(serverCertUntrusted, f)
@@ -55,8 +56,8 @@ func explainTLS(err error, f Facts) Explanation {
 	return Explanation{"the TLS handshake failed: " + strings.TrimPrefix(cause, "tls: "), remedy}
 }
 
-// explainRejection takes x, the explanation for a client that may have rejected the server's certificate, and adds what is known to be
-// wrong with that certificate. If it lacks the requested name, the remedy stays the same, because many devices do not check the name.
+// explainRejection adds to x what is known to be wrong with the server's certificate, which the client may have rejected. If the
+// certificate lacks the requested name, the remedy stays the same, because many devices do not check the name.
 func explainRejection(x Explanation, f Facts) Explanation {
 	switch {
 	case f.Invalid != nil:
