@@ -19,14 +19,15 @@ type Acceptor struct {
 	loopListener     *Conn            // nil without loops
 	inReconnectStorm bool             // Connections arrive faster than they are accepted. Only the event loop uses it.
 
-	mu                 sync.Mutex
-	running            bool
-	finishing          bool // Finish was called; may be read without mu after Close
-	acceptedAfterClose int  // connections accepted since Finish
-	closed             chan struct{}
-	woken              chan struct{} // capacity 1; only without loops
-	suspended          atomic.Bool
-	clientKind         atomic.Uint32 // a budget.Clients
+	mu        sync.Mutex // guards running, finishing, and the closing of the socket
+	running   bool
+	finishing bool // Finish was called; may be read without mu after Close
+
+	acceptedAfterFinish int
+	closed              chan struct{}
+	woken               chan struct{} // capacity 1; only without loops
+	suspended           atomic.Bool
+	clientKind          atomic.Uint32 // a budget.Clients
 }
 
 // Acceptor returns an acceptor that takes ownership of ln. Its connections have the TCP_NODELAY option of ln, and the
@@ -102,7 +103,7 @@ func (a *Acceptor) Run(f func()) {
 		return
 	}
 	done := make(chan struct{})
-	// Relay.Go counts f as a connection that is being set up. Undo that.
+	// Relay.Go counts f as a starting connection for as long as f runs. But f is no connection, so cancel that count until Run returns.
 	a.relay.budget.AddStarting(-1)
 	defer a.relay.budget.AddStarting(1)
 	a.relay.Go(a.loopListener, func() {
@@ -184,7 +185,7 @@ func (a *Acceptor) Accept() (*Conn, error) {
 	return c, err
 }
 
-// Pause sleeps for d. It returns false if Close ended the wait.
+// Pause replaces time.Sleep in the accept loop. It returns false if Close ended the sleep.
 func (a *Acceptor) Pause(d time.Duration) bool {
 	if a.loopListener != nil {
 		return a.loopListener.socket.pause(d)

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// If the relay has event loops, an [Acceptor] runs in one of them as a coroutine, which yields to the loop instead of blocking.
+// If the relay has event loops, an [Acceptor] runs in one of them as a coroutine, which yields to the loop instead of blocking. So does
+// the setup of each connection, the work before it is relayed.
 
 // acceptBatch is how many connections are accepted before the other coroutines may run.
 const acceptBatch = 64
@@ -21,8 +22,8 @@ func (r *Relay) listenInLoop(raw syscall.RawConn) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.loops[0].setups.Add(1) // setups counts coroutines, including the acceptor's.
-	return &Conn{socket: socket{fd: fd, slot: noSlot, loop: r.loops[0], bound: fixedLocalAddress(fd)}}, nil
+	r.loops[0].setups.Add(1) // The acceptor's coroutine counts as a setup.
+	return &Conn{socket: socket{fd: fd, slot: noSlot, loop: r.loops[0], fixedLocal: fixedLocalAddress(fd)}}, nil
 }
 
 // fixedLocalAddress returns the local address that all connections of a listening socket have, or nil if they may differ. A transparent
@@ -42,11 +43,11 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 	s := &a.loopListener.socket
 	for {
 		closed := s.coroutine.aborted
-		if closed && (!a.finishing || a.acceptedAfterClose > listenBacklog(s.fd)) {
+		if closed && (!a.finishing || a.acceptedAfterFinish > listenBacklog(s.fd)) {
 			return nil, net.ErrClosed
 		}
-		if s.batch++; s.batch > acceptBatch { // let other coroutines run
-			s.batch, a.inReconnectStorm = 0, true
+		if s.acceptAttempts++; s.acceptAttempts > acceptBatch {
+			s.acceptAttempts, a.inReconnectStorm = 0, true // A full batch indicates a storm, so spread new connections over all loops.
 			s.coroutine.makeRunnable()
 			s.coroutine.yield(struct{}{})
 			continue
@@ -55,27 +56,27 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			a.waitForWake()
 			continue
 		}
-		admission, err := a.awaitAdmission()
+		admission, err := a.awaitAdmission() // waits for enough memory and file descriptors
 		if err != nil {
 			if closed {
 				return nil, err
 			}
-			continue // The acceptor was closed while it waited for memory or files. After Finish, it still empties the queue.
+			continue // Close or Finish has interrupted the wait. The next iteration handles both.
 		}
 		fd, from, err := s.accept()
 		switch {
 		case err == nil:
 			a.chargeAccepted(admission)
 			if closed {
-				a.acceptedAfterClose++
+				a.acceptedAfterFinish++
 			}
 			l := a.relay.chooseLoopForSetup(a.inReconnectStorm)
-			return &Conn{socket: socket{fd: fd, slot: noSlot, peer: from, bound: s.bound, acceptor: a, loop: l}, admission: admission}, nil
-		case err == unix.EINTR, closed && err == unix.ECONNABORTED:
+			return &Conn{socket: socket{fd: fd, slot: noSlot, peer: from, fixedLocal: s.fixedLocal, acceptor: a, loop: l}, admission: admission}, nil
+		case err == unix.EINTR, closed && err == unix.ECONNABORTED: // Retry: one aborted client must not end Finish early.
 		case closed: // the queue is empty, or there are no descriptors
 			return nil, net.ErrClosed
 		case err == unix.EAGAIN:
-			s.batch, a.inReconnectStorm = 0, false
+			s.acceptAttempts, a.inReconnectStorm = 0, false
 			if err := s.wait(toRead, noDeadline); err != nil && !s.coroutine.aborted {
 				return nil, err
 			}
@@ -88,8 +89,8 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 // accept returns the next connection in the queue of a listening socket, or EAGAIN.
 func (s *socket) accept() (fd int, from netip.AddrPort, err error) {
 	// accept4 creates a socket and a file before it looks at the queue, so it costs several times more than a poll if the queue is empty. The
-	// first connection of a batch needs no poll, because an event has reported it.
-	if isFirst := s.batch == 1; !isFirst && !rawReady(s.fd, unix.POLLIN) {
+	// first attempt of a batch needs no poll, because a connection is usually waiting.
+	if isFirst := s.acceptAttempts == 1; !isFirst && !rawReady(s.fd, unix.POLLIN) {
 		return -1, from, unix.EAGAIN
 	}
 	return rawAccept(s.fd)

@@ -50,7 +50,7 @@ func TestAnAcceptorFinishesThoughClientsComeAllTheTime(t *testing.T) {
 					return
 				}
 				a.relay.Go(c, func() { c.Close() })
-				if a.acceptor.acceptedAfterClose > 10*queue {
+				if a.acceptor.acceptedAfterFinish > 10*queue {
 					continue // it would go on for ever
 				}
 				next, err := net.Dial("tcp", a.addr)
@@ -67,7 +67,7 @@ func TestAnAcceptorFinishesThoughClientsComeAllTheTime(t *testing.T) {
 	allow(a.relay, 1<<30)
 	a.acceptor.Finish()
 	<-ended
-	if n := a.acceptor.acceptedAfterClose; n > queue+1 {
+	if n := a.acceptor.acceptedAfterFinish; n > queue+1 {
 		t.Errorf("%d were taken after Finish from a queue for %d", n, queue)
 	}
 }

@@ -7,18 +7,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// addToLoop implements [Relay.Add] for event loops. It takes the sockets from the client c and the endpoint u, and gives them to a loop as
-// a new pair, which the loop then relays.
+// addToLoop implements [Relay.Add] for event loops. It gives the sockets of the client c and the endpoint u to a loop, as a new pair.
 //
-// Until now, each socket has belonged either to Go's netpoller or to an event loop. A socket that is in the chosen loop's epoll instance
-// already stays registered there.
+// Add ends the setup of a connection: its handshakes and first packets. The setup runs either as a goroutine, or as a coroutine inside a
+// loop. In the second case its sockets may be in the chosen loop's epoll instance already, and then stay there.
 func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, error) {
 	l := r.chooseLoopAfterSetup(c.conn.socket.loop)
 	p := &loopPair{follow: o.Follow}
 	p.pairState = newPairState(o, done)
-	p.noteWriteToClient() // the kernel may still hold what the setup wrote to the client
+	p.watchClientSendQueue() // the kernel may still hold what the setup wrote to the client
 
-	m := message{pair: p, keepAlive: u.conn.socket.postponedKeepAlive.take()} // taken, so that fdForLoop does not apply it
+	m := message{pair: p, tcpKeepAlive: u.conn.socket.postponedKeepAlive.take()} // The loop will apply it later.
 	for i, layers := range [...]connLayers{c, u} {
 		fd, err := layers.conn.fdForLoop()
 		if err != nil {
@@ -29,11 +28,11 @@ func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, 
 		}
 		p.sides[i].fd = int32(fd)
 	}
-	callerInLoop := c.conn.coroutineIn(l)
+	callerInLoop := c.conn.hasCoroutineIn(l)
 	if callerInLoop && u.conn.inLoop() {
-		m.epollUnchanged = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket}) // Reuse the setup's epoll entries.
+		m.epollUnchanged = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket}) // p takes over the setup's index in l.pairs.
 	}
-	c, u = c.tryReplaceStdTLS(), u.tryReplaceStdTLS()
+	c, u = c.trySwitchToOwnTLS(), u.trySwitchToOwnTLS()
 	for i, layers := range [...]connLayers{c, u} {
 		p.sides[i].tls = layers.tlsSide()
 		// crypto/tls may hold decrypted bytes that takeLeftOver cannot see. Setting m.leftOver makes the loop read from it at once.
@@ -56,8 +55,8 @@ func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, 
 	return p, nil
 }
 
-// coroutineIn reports whether the setup of c is running as a coroutine of l. If so, the caller is that coroutine, and may touch l.
-func (c *Conn) coroutineIn(l *loop) bool {
+// hasCoroutineIn reports whether the setup of c runs in l. If so, the caller is that setup, and may touch l.
+func (c *Conn) hasCoroutineIn(l *loop) bool {
 	return c.inLoop() && c.socket.loop == l && c.socket.coroutine != nil
 }
 
@@ -80,7 +79,7 @@ func (c *Conn) releaseTo(l *loop) (registered bool) {
 		c.socket.fd, c.socket.slot = -1, noSlot
 		return false
 	}
-	registered = c.socket.forget()
+	registered = c.socket.leaveSlot()
 	if registered && c.socket.loop != l {
 		unix.EpollCtl(c.socket.loop.poller.epoll, unix.EPOLL_CTL_DEL, c.socket.fd, nil)
 		registered = false

@@ -6,8 +6,8 @@ import "github.com/mqedge/mqedge/proxy/budget"
 // serves connections outside the relay. The budget is unlimited until the first call of [budget.Budget.Update].
 func (r *Relay) Budget() *budget.Budget { return r.budget }
 
-// Expect sets the kind of the acceptor's clients. Part of the budget is reserved for the connections on which EMQX calls its hooks, and
-// the kind decides whether this acceptor may use that reserve. By default it may not.
+// Expect sets which kind of clients the acceptor serves, such as devices or EMQX's hook connections. The kind decides whether the acceptor
+// may use the part of the budget that is reserved for hooks. By default it may not.
 func (a *Acceptor) Expect(kind budget.Clients) {
 	if budget.Clients(a.clientKind.Swap(uint32(kind))) == kind {
 		return
@@ -19,7 +19,7 @@ func (a *Acceptor) Expect(kind budget.Clients) {
 	}
 }
 
-// Admission returns the terms on which the budget admitted c. In a shortage, for example, c may be admitted only to be sent a refusal.
+// Admission returns the terms on which the budget admitted c, for example only to be sent a refusal.
 func (c *Conn) Admission() budget.Admission { return c.admission }
 
 // waiter implements [budget.Waiter].
@@ -43,8 +43,8 @@ func (a *Acceptor) awaitAdmission() (budget.Admission, error) {
 
 // chargeAccepted charges the budget for a connection that was admitted.
 func (a *Acceptor) chargeAccepted(admission budget.Admission) {
-	if admission == budget.OnlyToAnswer {
-		a.relay.budget.Answering() // counts a connection that only gets a refusal
+	if admission == budget.OnlyToAnswer { // admitted only to be sent a refusal
+		a.relay.budget.Answering() // counts it
 		return
 	}
 	a.relay.budget.Accepted(budget.Clients(a.clientKind.Load()))

@@ -83,8 +83,8 @@ func BenchmarkShow(b *testing.B) {
 			guard := panics.NewGuard(slog.Default())
 			b.ReportAllocs()
 			for b.Loop() {
-				guard.Run(followerActivity, func() { followBytes(f, nil, client, message) })
-				guard.Run(followerActivity, func() { followBytes(f, nil, upstream, message) })
+				guard.Run(followerPanicLabel, func() { followBytes(f, nil, client, message) })
+				guard.Run(followerPanicLabel, func() { followBytes(f, nil, upstream, message) })
 			}
 		})
 	}

@@ -14,7 +14,7 @@ import (
 func BenchmarkBulk(b *testing.B) {
 	const size = 64 << 20
 	for _, v := range benchVariants[2:] {
-		for name, limit := range map[string]int{"small": devicePayload, "large": record.MaxPayload} {
+		for name, limit := range map[string]int{"small": defaultPayloadLimit, "large": record.MaxPayload} {
 			b.Run(v.name+"/"+name, func(b *testing.B) {
 				r := newRelay(b, v.loops)
 				defer running(b, r)()

@@ -29,8 +29,8 @@ func (noDataError) Temporary() bool { return true }
 //
 // Its socket belongs either to one of the relay's event loops or to Go's netpoller, and can move between the two; see [Conn.inLoop].
 type Conn struct {
-	unread      []byte       // received but not yet consumed
-	tlsObserver *tlsObserver // set during a TLS handshake, and until package record takes over from crypto/tls
+	unread      []byte          // received but not yet consumed
+	interceptor *tlsInterceptor // watches and fragments the TLS handshake; may stay until [record.State] replaces crypto/tls
 
 	socket           socket         // used in an event loop
 	ticket           *delayedTicket // a TLS session ticket; see DelayTicket
@@ -43,13 +43,13 @@ type Conn struct {
 	raw       syscall.RawConn
 	ctx       context.Context // cancelled by Abort; that also closes the connections from c.Dial
 	cancel    context.CancelFunc
-	woken     chan struct{} // Wake signals Park; capacity 1
-	waitTimes *Waits        // nil without a setup
+	woken     chan struct{} // from [Conn.Wake] to [Conn.Park]; capacity 1
+	waitTimes *Waits        // how long the setup has been blocked; may be nil
 	outgoing  bool          // it comes from Conn.Dial
 
 	resetting sync.Mutex // held during a Reset of tcp
 
-	noResetOnAbort atomic.Bool   // see Commit
+	noResetOnAbort atomic.Bool   // Commit was called, so aborting the client closes this dialled connection without RST
 	received       atomic.Uint32 // bytes read during the setup
 
 	independent bool // Independent has made it an ordinary net.Conn, for example for net/http
@@ -59,7 +59,7 @@ type Conn struct {
 	relayed    bool      // reads no longer touch the socket; the relay puts what it receives into unread
 	readErr    error     // if set, reads return it instead of errNoData
 	receiver   *receiver // only if the relay has no event loops
-	loopOutput *[]byte   // buffer of the loop that collects what crypto/tls writes
+	loopOutput *[]byte   // if set, writes are appended here, and the loop sends them
 }
 
 // inLoop reports whether the socket belongs to an event loop, and not to Go's netpoller.
@@ -80,7 +80,7 @@ func NewConn(tcp *net.TCPConn, unread []byte) (*Conn, error) {
 // but not after c was given to [Relay.Add].
 func (c *Conn) Abort() {
 	if c.inLoop() {
-		c.socket.loop.post(message{conn: c, abort: true})
+		c.socket.loop.post(message{conn: c, abortSetup: true})
 		return
 	}
 	c.cancel()
@@ -95,8 +95,9 @@ func (c *Conn) Unread(b []byte) {
 	c.unread = b
 }
 
-// ExpectMore sends any delayed TCP ACK now, unless more bytes have already arrived. Read does the same before it waits, so only a setup
-// that leaves the next read to the relay needs ExpectMore. It has no effect outside an event loop.
+// ExpectMore sends any delayed TCP ACK now, because a peer with Nagle's algorithm may wait for it before sending more. Read sends the ACK
+// itself, so only a setup that leaves the next read to the relay needs ExpectMore. It does nothing outside an event loop, or if c has
+// unread bytes.
 func (c *Conn) ExpectMore() {
 	if c.inLoop() && len(c.unread) == 0 {
 		c.socket.acknowledge()
@@ -149,8 +150,8 @@ func (c *Conn) Local() netip.AddrPort {
 }
 
 func (c *Conn) Read(p []byte) (int, error) {
-	if c.tlsObserver != nil && (!c.relayed || len(c.unread) > 0) {
-		return c.readRecord(p)
+	if c.interceptor != nil && (!c.relayed || len(c.unread) > 0) {
+		return c.readRecord(p) // one TLS record at a time, so that crypto/tls cannot read ahead
 	}
 	if len(c.unread) > 0 {
 		n := copy(p, c.unread)
@@ -189,9 +190,9 @@ func (c *Conn) receive(p []byte) (n int, err error) {
 }
 
 func (c *Conn) Write(p []byte) (int, error) {
-	if c.tlsObserver != nil {
-		c.tlsObserver.wrote(p)
-		if fragments := c.tlsObserver.fragment(p); len(fragments) != len(p) { // The client needs smaller TLS records.
+	if c.interceptor != nil {
+		c.interceptor.wrote(p)
+		if fragments := c.interceptor.fragment(p); len(fragments) != len(p) { // The client needs smaller TLS records.
 			if _, err := c.write(fragments); err != nil {
 				return 0, err
 			}
@@ -209,7 +210,7 @@ func (c *Conn) write(p []byte) (int, error) {
 	case c.inLoop():
 		return c.socket.write(c.ticket.filter(p))
 	case c.receiver != nil:
-		return c.writeOrTry(p)
+		return c.writeEvenIfLate(p)
 	}
 	return c.writePolled(p)
 }
@@ -265,7 +266,7 @@ func (c *Conn) SetWriteDeadline(t time.Time) error {
 type connLayers struct {
 	conn   *Conn
 	stdTLS *StdTLS // if crypto/tls handles the records
-	ownTLS *TLS    // if mqedge's own package record has replaced crypto/tls; only with event loops
+	ownTLS *TLS    // if [record.State] has replaced crypto/tls; only with event loops
 }
 
 func unwrapConn(c net.Conn) (connLayers, bool) {

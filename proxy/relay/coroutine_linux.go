@@ -28,7 +28,7 @@ type coroutine struct {
 	hasTurnIn *handshakeQueue // set while it has that queue's turn for a TLS handshake, until it next yields
 
 	timerEntry    timer[*coroutine]
-	deadline      int64 // tick (100 ms) at which the current wait times out; 0 for never
+	deadline      int64 // tick (100 ms) at which the current wait times out, or noDeadline
 	idleSince     int64 // tick at which its last setup ended
 	queued        bool  // in loop.runnable
 	aborted       bool
@@ -46,7 +46,7 @@ const (
 	// has taken, within these bounds. A running coroutine is not interrupted. A full TLS handshake takes 0.2 ms, or 1 ms with RSA.
 	minCoroutineShare = 100 * time.Microsecond
 	maxCoroutineShare = 2 * time.Millisecond
-	// maxIdleCoroutines is how many coroutines a loop keeps for reuse.
+	// How many coroutines a loop keeps for reuse, and for how long.
 	maxIdleCoroutines  = 64
 	idleCoroutineTicks = idleWakeTicks
 )
@@ -105,14 +105,14 @@ func (co *coroutine) body(yield func(struct{}) bool) {
 func (co *coroutine) end() {
 	l := co.loop
 	co.conn.socket.coroutine = nil
-	co.conn, co.run, co.aborted, co.deadline = nil, nil, false, 0
+	co.conn, co.run, co.aborted, co.deadline = nil, nil, false, noDeadline
 	if cost := setupCost(co.received); cost > 0 {
 		l.relay.budget.Release(budget.Connection, budget.Amount{Memory: cost})
 	}
 	co.received = 0
 	l.coroutines--
-	l.setups.Add(-1)
-	l.relay.budget.AddStarting(-1)
+	l.setups.Add(-1)               // also counts setups that have no coroutine yet
+	l.relay.budget.AddStarting(-1) // Relay.Go has incremented this and relay.active
 	co.idleSince = l.now
 	l.idleCoroutines = append(l.idleCoroutines, co)
 	l.relay.active.Done()
@@ -122,8 +122,8 @@ func (co *coroutine) end() {
 // collected in a buffer that grows by doubling, hence the factor 2. ConnectionMemory was already charged when the client was accepted.
 func setupCost(received int64) int64 { return max(2*received-budget.ConnectionMemory, 0) }
 
-// chargeReceived charges the budget for n more bytes from the client, and reports whether they fit.
-func (co *coroutine) chargeReceived(n int) bool {
+// chargeMemoryFor charges the budget for n more bytes from the client, and reports whether they fit.
+func (co *coroutine) chargeMemoryFor(n int) bool {
 	b, more := co.loop.relay.budget, setupCost(co.received+int64(n))-setupCost(co.received)
 	if more > 0 && !b.Take(budget.Connection, budget.Amount{Memory: more}) {
 		b.CountRefusal(budget.Connection)
@@ -166,7 +166,6 @@ func (l *loop) runCoroutines() {
 	}
 }
 
-// stopUnusedCoroutines is called once a tick.
 func (l *loop) stopUnusedCoroutines() {
 	for len(l.idleCoroutines) > 0 && l.now-l.idleCoroutines[0].idleSince >= idleCoroutineTicks {
 		l.stopOldestIdle()
@@ -180,11 +179,11 @@ func (l *loop) stopOldestIdle() {
 
 func (co *coroutine) timer() *timer[*coroutine] { return &co.timerEntry }
 
-// check is the timer wheel's callback.
+// check is the timer wheel's callback. It resumes a coroutine whose wait has timed out.
 func (co *coroutine) check(now int64) (nextCheck int64) {
-	if co.deadline != 0 && now >= co.deadline {
+	if co.deadline != noDeadline && now >= co.deadline {
 		co.makeRunnable()
-		return 0
+		return noDeadline
 	}
 	return co.deadline
 }
@@ -194,16 +193,17 @@ func (co *coroutine) wait(deadline int64) error {
 	if err := co.abortOrTimeout(deadline); err != nil {
 		return err
 	}
-	if co.deadline = deadline; deadline != 0 {
+	if co.deadline = deadline; deadline != noDeadline {
 		co.loop.coroutineWheel.schedule(co, deadline)
 	}
 	co.yield(struct{}{})
-	co.deadline = 0
+	co.deadline = noDeadline
 	return co.abortOrTimeout(deadline)
 }
 
-// addWaitSince counts a wait for s. It leaves out the time in which the coroutine was runnable, because the peer did not cause that.
-func (co *coroutine) addWaitSince(s *socket, began time.Time) {
+// recordWaitTime adds a wait for s to the time spent waiting for the client (Peer) or for endpoints (Dialled). It leaves out the time in
+// which the coroutine was runnable.
+func (co *coroutine) recordWaitTime(s *socket, began time.Time) {
 	d := max(co.readyAt.Sub(began), 0)
 	if s == &co.conn.socket {
 		co.waitTimes.Peer += d
@@ -216,7 +216,7 @@ func (co *coroutine) abortOrTimeout(deadline int64) error {
 	switch {
 	case co.aborted:
 		return net.ErrClosed
-	case deadline != 0 && co.loop.now >= deadline:
+	case deadline != noDeadline && co.loop.now >= deadline:
 		return os.ErrDeadlineExceeded
 	}
 	return nil

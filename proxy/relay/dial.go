@@ -20,7 +20,8 @@ func Dial(ctx context.Context, to netip.AddrPort, o DialOptions) (*Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	c, err := NewConn(tcp.(*net.TCPConn), nil)
+	var nothingUnread []byte
+	c, err := NewConn(tcp.(*net.TCPConn), nothingUnread)
 	if err != nil {
 		tcp.Close()
 	}
@@ -60,8 +61,8 @@ func (c *Conn) DialWith(dial func(context.Context) (*Conn, error)) (*Conn, error
 	return d, nil
 }
 
-// Commit decides what happens to c, a connection from [Conn.Dial], if its client is aborted. Before Commit, c may be reset. After Commit,
-// the abort does not reset c, so that the bytes written to it are delivered.
+// Commit protects c, a connection to an endpoint from [Conn.Dial], from being reset when its client is aborted. The bytes written to c are
+// then still delivered.
 func (c *Conn) Commit() { c.noResetOnAbort.Store(true) }
 
 // Reset closes the connection with RST. Unsent bytes are dropped, and the peer's socket fails at once, even if the peer has not accepted

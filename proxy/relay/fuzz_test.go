@@ -43,15 +43,15 @@ func FuzzHello(f *testing.F) {
 	})
 }
 
-// FuzzTLSObserver checks what watches the records of a handshake on their way to crypto/tls.
-func FuzzTLSObserver(f *testing.F) {
+// FuzzTLSInterceptor checks what watches the records of a handshake on their way to crypto/tls.
+func FuzzTLSInterceptor(f *testing.F) {
 	message := []byte(sampleHello())
 	header := []byte{typeHandshake, 3, 1, 0, byte(len(message))}
 	const laterRecords = "\x14\x03\x03\x00\x01\x01" + "\x17\x03\x03\x00\x00" + "\x17\x03\x03\x00\x04data"
 	f.Add(slices.Concat(header, message, []byte(laterRecords)), uint8(200))
 	testfuzz.Fuzz(f, func(t *testing.T, stream []byte, readSize uint8) {
-		watch := func(pieces ...[]byte) *tlsObserver {
-			seen := &tlsObserver{pendingSwitch: new(deferredSwitch)}
+		watch := func(pieces ...[]byte) *tlsInterceptor {
+			seen := &tlsInterceptor{pendingSwitch: new(deferredSwitch)}
 			buffer := make([]byte, int(readSize)+1)
 			for _, piece := range pieces {
 				for len(piece) > 0 {

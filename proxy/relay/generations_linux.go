@@ -12,7 +12,7 @@ import "golang.org/x/sys/unix"
 // keeps its slot while it tries one endpoint after another.
 type generations [][socketKinds]uint16
 
-const socketKinds = streamEvent + 1
+const socketKinds = streamKind + 1
 
 // In a unix.EpollEvent, Fd holds the slot. Pad has the kind in its lowest bits, and the generation above them.
 const (

@@ -26,8 +26,8 @@ type Follower interface {
 	QoS2Open() bool
 }
 
-// followerActivity says in the log where a follower or a rewriter has panicked.
-const followerActivity = "following or translating the packets of a connection"
+// followerPanicLabel is logged if a [Follower] or a [Rewriter] panics.
+const followerPanicLabel = "following or translating the packets of a connection"
 
 // gracefulClose is a pending [Pair.CloseGracefully]. It first waits for a packet boundary without an open QoS 2 exchange, and after the
 // deadline briefly for any packet boundary.
@@ -40,33 +40,33 @@ type gracefulClose struct {
 func (r *Relay) newGracefulClose(final []byte, maxWait time.Duration, now int64) *gracefulClose {
 	g := &gracefulClose{final: final}
 	if maxWait <= 0 {
-		g.endQoS2Wait(now, r.grace.abort)
+		g.endQoS2Wait(now, r.grace.toClosePair)
 		return g
 	}
 	g.deadline = now + timeoutTicks(min(maxWait, math.MaxInt64-tick))
 	return g
 }
 
-// endQoS2Wait ends the wait for QoS 2 exchanges, and limits the wait for the packet boundary to grace.
+// endQoS2Wait begins the second phase, which lasts at most grace.
 func (g *gracefulClose) endQoS2Wait(now int64, grace time.Duration) {
 	g.qos2WaitOver = true
 	g.deadline = now + timeoutTicks(grace)
 }
 
 // shorten merges a repeated request into g, if that request ends the wait sooner.
-func (g *gracefulClose) shorten(later *gracefulClose) {
-	if later.qos2WaitOver && !g.qos2WaitOver || later.deadline < g.deadline {
-		g.qos2WaitOver, g.deadline = g.qos2WaitOver || later.qos2WaitOver, later.deadline
+func (g *gracefulClose) shorten(repeated *gracefulClose) {
+	if repeated.qos2WaitOver && !g.qos2WaitOver || repeated.deadline < g.deadline {
+		g.qos2WaitOver, g.deadline = g.qos2WaitOver || repeated.qos2WaitOver, repeated.deadline
 	}
 }
 
-// due reports whether the client's stream can be ended now.
-func (g *gracefulClose) due(f Follower) bool {
+// allowedBy reports whether f permits the final packet now.
+func (g *gracefulClose) allowedBy(f Follower) bool {
 	return f.AtServerBoundary() && (g.qos2WaitOver || !f.QoS2Open())
 }
 
 // followBytes shows f the bytes b from one side, and returns f's results. passed is the part of b to forward. It is all of b, unless the
-// graceful close g becomes due within b. g may be nil.
+// graceful close g becomes possible within b. g may be nil.
 func followBytes(f Follower, g *gracefulClose, side int, b []byte) (passed []byte, messages int, ok bool) {
 	switch {
 	case side == client:
@@ -78,7 +78,7 @@ func followBytes(f Follower, g *gracefulClose, side int, b []byte) (passed []byt
 	}
 	// Look for a boundary inside b, because every read of a busy stream may end in the middle of a packet.
 	n := 0
-	for n < len(b) && !g.due(f) {
+	for n < len(b) && !g.allowedBy(f) {
 		step := min(max(f.ServerSkippable(), 1), len(b)-n)
 		more, ok := f.FromServer(b[n : n+step])
 		messages += more

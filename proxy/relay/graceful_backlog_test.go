@@ -102,7 +102,7 @@ func backlogReachesALateEndpoint(t *testing.T, g *rig) (inTime bool) {
 	select {
 	case res := <-g.result:
 		g.result <- res
-	case <-time.After(g.relay.grace.abort + 5*tick): // a pair without a backlog has ended by now
+	case <-time.After(g.relay.grace.toClosePair + 5*tick): // a pair without a backlog has ended by now
 	}
 	g.server.SetReadDeadline(time.Now().Add(patience))
 	got, err := io.ReadAll(g.server)

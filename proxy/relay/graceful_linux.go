@@ -29,7 +29,7 @@ func (p *loopPair) startGraceful(g *gracefulClose) {
 		return
 	}
 	p.setGraceful(g)
-	p.advanceClose()
+	p.advanceClose() // calls trySendFinal
 	if p.pendingClose != nil {
 		p.owner().wheel.schedule(p, p.nextDeadline())
 	}
@@ -43,26 +43,26 @@ func (p *loopPair) setGraceful(g *gracefulClose) {
 	p.pendingClose = g
 }
 
-// withRecover runs f, a call into the follower or into a [Rewriter], which edits the relayed bytes. If f panics, the pair is stopped, and
-// neither is used again. The sockets stay open, because the caller still uses the pair.
+// withRecover runs f, a call into the follower or into a [Rewriter], which edits the relayed bytes. A panic ends forwarding. The sockets
+// stay open, because the caller still uses the pair.
 func (p *loopPair) withRecover(f func()) {
-	if p.owner().relay.options.Guard.Run(followerActivity, f) {
+	if p.owner().relay.options.Guard.Run(followerPanicLabel, f) {
 		return
 	}
-	p.unfollowed = [2]bool{true, true}
+	p.followerGaveUp = [2]bool{true, true}
 	p.setReason(InternalError, panics.ErrRecovered)
-	p.stop()
+	p.beginAbort()
 }
 
 // feedFollower passes b, which side i (client or upstream) has sent, to the follower. It returns the part of b to forward.
 func (p *loopPair) feedFollower(i int, b []byte) (passed []byte) {
-	if p.unfollowed[i] {
+	if p.followerGaveUp[i] {
 		return b
 	}
 	var messages int
-	var followed bool
-	p.withRecover(func() { passed, messages, followed = followBytes(p.follow, p.pendingClose, i, b) })
-	p.unfollowed[i] = !followed
+	var parsable bool
+	p.withRecover(func() { passed, messages, parsable = followBytes(p.follow, p.pendingClose, i, b) })
+	p.followerGaveUp[i] = !parsable
 	p.options.counters.addMessages(counterShard(p.owner().index), i, messages)
 	return passed
 }
@@ -70,7 +70,7 @@ func (p *loopPair) feedFollower(i int, b []byte) (passed []byte) {
 // reportSkipped tells the follower that it has missed n bytes from side i, because splice(2) has forwarded them.
 func (p *loopPair) reportSkipped(i, n int) {
 	switch {
-	case p.follow == nil || p.unfollowed[i]:
+	case p.follow == nil || p.followerGaveUp[i]:
 	case i == client:
 		p.withRecover(func() { p.follow.SkipClient(n) })
 	default:
@@ -78,21 +78,20 @@ func (p *loopPair) reportSkipped(i, n int) {
 	}
 }
 
-// isDue reports whether the follower allows a graceful close now.
-func (p *loopPair) isDue(g *gracefulClose) (due bool) {
-	p.withRecover(func() { due = g.due(p.follow) })
+func (p *loopPair) followerAllowsClose(g *gracefulClose) (due bool) {
+	p.withRecover(func() { due = g.allowedBy(p.follow) })
 	return due
 }
 
-// tryClose sends the final packet and ends the client's stream, if the follower allows that now. The sockets stay open.
-func (p *loopPair) tryClose() {
+// trySendFinal sends the final packet and ends the client's stream, if the follower allows that now. The sockets stay open.
+func (p *loopPair) trySendFinal() {
 	g, s := p.pendingClose, &p.sides[client]
 	g.qos2WaitOver = g.qos2WaitOver || p.sides[upstream].readEnded // without the endpoint, no QoS 2 exchange can finish
 	switch b := s.backlog; {
 	case s.writeEnded || s.closeNotifySent:
-		p.stop() // nothing can be sent any more
+		p.beginAbort() // nothing can be sent any more
 	case b != nil && b.pipe != nil && b.pipe.n > 0: // Wait, because final would overtake the spliced bytes in the pipe.
-	case p.isDue(g):
+	case p.followerAllowsClose(g):
 		if b != nil && b.pipe != nil {
 			p.endSpliceFrom(upstream)
 		}
@@ -103,7 +102,7 @@ func (p *loopPair) tryClose() {
 		timeToClose := p.owner().relay.grace.afterFinal(endpointHasBacklog)
 		p.endForwarding(timeToClose)
 	case p.sides[upstream].readEnded:
-		p.stop() // The endpoint has ended within a packet, so no boundary will come.
+		p.beginAbort() // The endpoint has ended within a packet, so no boundary will come.
 	}
 }
 
@@ -114,7 +113,7 @@ func (p *loopPair) handleGracefulDeadline() {
 		p.abort()
 		return
 	}
-	g.endQoS2Wait(p.owner().now, p.owner().relay.grace.abort)
+	g.endQoS2Wait(p.owner().now, p.owner().relay.grace.toClosePair)
 	p.advanceClose()
 	if p.pendingClose != nil {
 		p.owner().wheel.schedule(p, p.nextDeadline())

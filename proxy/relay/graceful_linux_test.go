@@ -211,7 +211,7 @@ func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
 func (l *loop) runIn(f func()) {
 	l.relay.active.Add(1)
 	l.setups.Add(1)
-	l.post(message{conn: &Conn{socket: socket{fd: -1, slot: -1, loop: l}}, run: f})
+	l.post(message{conn: &Conn{socket: socket{fd: -1, slot: -1, loop: l}}, task: f})
 }
 
 func TestAGracefulCloseSurvivesATransferToAnotherLoop(t *testing.T) {

@@ -9,7 +9,8 @@ import (
 
 // This file implements [Pair.CloseGracefully] for the portable relay, which has a goroutine for each direction. A graceful close sends the
 // client a final packet, such as DISCONNECT. The close is "due" when the pair's [Follower], which parses the relayed packets, finds a
-// packet boundary without an open QoS 2 exchange. After a first deadline, any boundary will do.
+// packet boundary without an open QoS 2 exchange. After maxWait, any boundary will do. If none comes soon, the pair is
+// closed without the packet.
 //
 // Only the goroutine that writes to the client may send the packet. When the close is due, that goroutine's read is therefore interrupted.
 
@@ -17,11 +18,11 @@ import (
 type gracefulState struct {
 	mu              sync.Mutex
 	follow          Follower
-	unfollowed      [2]bool // sides whose bytes are no longer shown to the follower
+	followerGaveUp  [2]bool // for each side: it cannot parse the bytes
 	pending         *gracefulClose
 	final           []byte    // the final packet, from when the close is due until it is sent
 	forwardingEnded bool      // the close is due, or the follower has panicked
-	clientEnding    bool      // the stream to the client is ending, so no close can become due any more
+	tooLateForFinal bool      // the stream to the client is ending already
 	closeBy         time.Time // the deadline for the remaining reads and writes, once forwarding has ended
 }
 
@@ -40,7 +41,7 @@ func (p *portablePair) startGraceful(g *gracefulClose, why Reason) bool {
 	state := p.gracefulState
 	state.mu.Lock()
 	defer state.mu.Unlock()
-	if state.clientEnding && !state.forwardingEnded {
+	if state.tooLateForFinal && !state.forwardingEnded {
 		return false
 	}
 	p.setReason(why, nil)
@@ -52,12 +53,12 @@ func (p *portablePair) startGraceful(g *gracefulClose, why Reason) bool {
 	default:
 		state.pending = g
 	}
-	p.tryClose()
+	p.interruptIfDue()
 	return true
 }
 
-// tryClose ends the client's stream if a graceful close is due. The caller holds the lock.
-func (p *portablePair) tryClose() {
+// interruptIfDue ends forwarding if a graceful close is due. The caller holds the lock.
+func (p *portablePair) interruptIfDue() {
 	state := p.gracefulState
 	if g := state.pending; g != nil && p.isDue(g) {
 		state.pending, state.final, state.forwardingEnded = nil, g.final, true
@@ -67,15 +68,15 @@ func (p *portablePair) tryClose() {
 	}
 }
 
-// isDue reports whether the follower allows a graceful close now. The caller holds the lock.
+// isDue asks the follower. The caller holds the lock.
 func (p *portablePair) isDue(g *gracefulClose) (due bool) {
-	p.withRecover(func() { due = g.due(p.gracefulState.follow) })
+	p.withRecover(func() { due = g.allowedBy(p.gracefulState.follow) })
 	return due
 }
 
 // withRecover calls f, which uses the follower. If that panics, the pair is closed. The caller holds the lock.
 func (p *portablePair) withRecover(f func()) {
-	if p.relay.options.Guard.Run(followerActivity, f) {
+	if p.relay.options.Guard.Run(followerPanicLabel, f) { // no panic
 		return
 	}
 	p.setReason(InternalError, panics.ErrRecovered)
@@ -86,8 +87,8 @@ func (p *portablePair) withRecover(f func()) {
 
 // giveUp closes the pair without a final packet. The caller holds the lock.
 func (p *portablePair) giveUp() {
-	p.gracefulState.pending, p.gracefulState.clientEnding = nil, true
-	p.interrupt(time.Now().Add(p.relay.grace.abort))
+	p.gracefulState.pending, p.gracefulState.tooLateForFinal = nil, true
+	p.interrupt(time.Now().Add(p.relay.grace.toClosePair))
 }
 
 // feedFollower passes what a side sent to the follower, and returns the part of it to forward.
@@ -98,16 +99,16 @@ func (p *portablePair) feedFollower(from int, b []byte) (passed []byte) {
 	if state.forwardingEnded {
 		return nil
 	}
-	if state.unfollowed[from] {
+	if state.followerGaveUp[from] {
 		passed = b
 	} else {
 		var messages int
-		var followed bool
-		p.withRecover(func() { passed, messages, followed = followBytes(state.follow, state.pending, from, b) })
-		state.unfollowed[from] = !followed
+		var parsable bool
+		p.withRecover(func() { passed, messages, parsable = followBytes(state.follow, state.pending, from, b) })
+		state.followerGaveUp[from] = !parsable
 		p.options.counters.addMessages(defaultShard, from, messages)
 	}
-	p.tryClose()
+	p.interruptIfDue()
 	return passed
 }
 
@@ -125,11 +126,11 @@ func (p *portablePair) sendFinalIfDue(f *flow) bool {
 	}
 	if state.pending != nil { // the endpoint has ended, so no QoS 2 exchange can finish
 		state.pending.qos2WaitOver = true
-		if p.tryClose(); !state.forwardingEnded {
+		if p.interruptIfDue(); !state.forwardingEnded {
 			p.giveUp()
 		}
 	}
-	state.clientEnding = true
+	state.tooLateForFinal = true
 	final, ended := state.final, state.forwardingEnded
 	state.final = nil
 	state.mu.Unlock()
@@ -154,7 +155,7 @@ func (f *flow) drain() {
 	}
 }
 
-func (p *portablePair) checkGracefulDeadline(now int64) {
+func (p *portablePair) checkGracefulDeadline(nowTick int64) {
 	state := p.gracefulState
 	if state == nil {
 		return
@@ -162,12 +163,12 @@ func (p *portablePair) checkGracefulDeadline(now int64) {
 	state.mu.Lock()
 	defer state.mu.Unlock()
 	switch g := state.pending; {
-	case g == nil || now < g.deadline:
+	case g == nil || nowTick < g.deadline:
 	case g.qos2WaitOver:
 		p.giveUp()
 	default:
-		g.endQoS2Wait(now, p.relay.grace.abort)
-		p.tryClose()
+		g.endQoS2Wait(nowTick, p.relay.grace.toClosePair)
+		p.interruptIfDue()
 	}
 }
 
@@ -184,6 +185,6 @@ func (state *gracefulState) deadline() int64 {
 // cancel drops a pending graceful close, because Close was called.
 func (state *gracefulState) cancel() {
 	state.mu.Lock()
-	state.pending, state.clientEnding, state.closeBy = nil, true, time.Now()
+	state.pending, state.tooLateForFinal, state.closeBy = nil, true, time.Now()
 	state.mu.Unlock()
 }

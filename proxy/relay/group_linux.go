@@ -51,7 +51,7 @@ func (g *loopGroup) register() {
 func (g *loopGroup) Release() { g.Do(func() { g.released = true }) }
 
 // Do implements Group.
-func (g *loopGroup) Do(f func()) bool { return g.loop.post(message{group: g, run: f}) }
+func (g *loopGroup) Do(f func()) bool { return g.loop.post(message{group: g, task: f}) }
 
 // Add implements Group.
 func (g *loopGroup) Add(c net.Conn, begin func(Stream) Handler) error {
@@ -63,9 +63,9 @@ func (g *loopGroup) Add(c net.Conn, begin func(Stream) Handler) error {
 	if err != nil {
 		return err
 	}
-	layers = layers.tryReplaceStdTLS()
+	layers = layers.trySwitchToOwnTLS()
 	s := &loopStream{group: g, fd: int32(fd), tls: layers.tlsSide()}
-	unread := layers.takeLeftOver()
+	unread := layers.takeLeftOver() // input that the setup has not consumed
 	inEpoll := layers.conn.releaseTo(g.loop)
 	g.loop.relay.active.Add(1)
 	if !g.Do(func() { s.start(begin, unread, inEpoll) }) {
@@ -133,7 +133,7 @@ func (g *loopGroup) endOverdue() {
 	for _, s := range ending {
 		switch {
 		case s.finished:
-		case g.loop.now >= s.closeBy && !s.detached: // A detached socket may be on its way to the next process.
+		case g.loop.now >= s.finishBy && !s.detached: // A detached socket may be on its way to the next process.
 			s.finish()
 		default:
 			g.ending = append(g.ending, s)
@@ -141,7 +141,7 @@ func (g *loopGroup) endOverdue() {
 	}
 }
 
-func (l *loop) continueStreams() {
+func (l *loop) continueStreamReads() {
 	batch := l.streams.moreToRead
 	l.streams.moreToRead = nil
 	for _, s := range batch {

@@ -91,7 +91,7 @@ func (d *Detached) Release() { d.pair.release() }
 
 // Close ends the pair without sending anything, since another process may have continued its streams. The done callback
 // is called as after [Pair.Close].
-func (d *Detached) Close(why Reason) { d.pair.abandon(why) }
+func (d *Detached) Close(why Reason) { d.pair.closeSilently(why) }
 
 // Detach stops carrying the pairs, and returns a result for each. It waits for the event loops, so it must not be called
 // from one.

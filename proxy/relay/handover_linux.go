@@ -11,7 +11,7 @@ import (
 )
 
 // How event loops implement [Relay.Detach] and [Relay.Adopt], which pass a pair to the next process in an upgrade. A pair
-// is a client's socket and its endpoint's socket. A pair that cannot be detached "stays" in this process.
+// is a client's socket and its endpoint's ("upstream") socket. A pair that cannot be detached "stays" in this process.
 
 func (r *Relay) detach(pair Pair, d *detachRequest) {
 	p, ok := pair.(*loopPair)
@@ -19,31 +19,31 @@ func (r *Relay) detach(pair Pair, d *detachRequest) {
 	case !ok:
 		d.done(DetachResult{Stays: StaysSystem}) // not in an event loop
 	case !p.loop.Load().post(message{pair: p, detach: d}):
-		d.pairIsGone()
+		d.respondPairGone()
 	}
 }
 
-// pairIsGone reports that the pair has ended, or is detached already.
-func (d *detachRequest) pairIsGone() { d.done(DetachResult{}) }
+// respondPairGone returns the zero result to Detach: the pair has ended, or is detached already.
+func (d *detachRequest) respondPairGone() { d.done(DetachResult{}) }
 
-// detach handles a request to detach a pair. A detached pair gets no epoll events, but still gets messages such as Close.
+// detach takes a pair out of the loop. The pair still gets messages such as Close.
 func (l *loop) detach(m *message) {
 	p := m.pair
 	if owner := p.loop.Load(); owner != l { // another loop has the pair now
 		if !owner.post(*m) {
-			m.detach.pairIsGone()
+			m.detach.respondPairGone()
 		}
 		return
 	}
 	if p.finished || p.detached {
-		m.detach.pairIsGone()
+		m.detach.respondPairGone()
 		return
 	}
 	if why := p.prepareDetach(); why != "" {
 		m.detach.done(DetachResult{Stays: why})
 		return
 	}
-	p.unthrottle(client) // Saved does not record throttling, so undo its socket options.
+	p.unthrottle(client) // Throttling is not saved, so undo its socket options.
 	p.unthrottle(upstream)
 	l.remove(p)
 	p.detached = true
@@ -94,7 +94,7 @@ func (p *loopPair) emptyPipe(i int) {
 	if s.backlog == nil || s.backlog.pipe == nil {
 		return
 	}
-	b := *s.backlog // a copy, which replaces the backlog that endSpliceFrom drops
+	b := *s.backlog // copied, because endSpliceFrom sets s.backlog to nil
 	b.pending = make([]byte, b.pipe.n)
 	for have := 0; have < len(b.pending); {
 		n, err := unix.Read(b.pipe.r, b.pending[have:])
@@ -111,8 +111,8 @@ func (p *loopPair) emptyPipe(i int) {
 		have += n
 	}
 	b.pipe.n = 0
-	source := 1 - i
-	p.endSpliceFrom(source)
+	otherSide := 1 - i
+	p.endSpliceFrom(otherSide)
 	if b.pipe = nil; len(b.pending) > 0 {
 		s.backlog = &b
 	}
@@ -124,9 +124,9 @@ func (p *loopPair) save() Saved {
 		Client: p.saveSide(client), Upstream: p.saveSide(upstream),
 		FromClient: p.fromClient.Load(), ToUpstream: p.toUpstream.Load(),
 		FromUpstream: p.fromUpstream.Load(), ToClient: p.toClient.Load(),
-		// Remove the tick that timeoutTicks has added. A timeout of 0 stays 0.
+		// Remove the tick that timeoutTicks has added. ticksToDuration turns -1 into 0.
 		Idle: ticksToDuration(o.idleTicks() - 1), IdleClient: o.onlyClientResetsIdle(), Linger: ticksToDuration(int64(o.linger) - 1),
-		SuspendedUserTimeout: time.Duration(p.clientWindow.savedTimeoutMs) * time.Millisecond, Loop: p.owner().index,
+		SuspendedUserTimeout: time.Duration(p.clientWindow.suspendedTimeoutMs) * time.Millisecond, Loop: p.owner().index,
 	}
 	if p.lingerUntil != 0 {
 		s.LingerLeft = ticksToDuration(max(int64(p.lingerUntil)-now, 1))
@@ -134,7 +134,7 @@ func (p *loopPair) save() Saved {
 	if e := p.ending.Load(); e != nil {
 		s.Reason = e.reason
 	}
-	if g := p.pendingClose; g != nil {
+	if g := p.pendingClose; g != nil { // After the wait for QoS 2, it needs only a packet boundary.
 		s.Graceful = &SavedGraceful{Final: g.final, Left: ticksToDuration(g.deadline - now), BoundaryOnly: g.qos2WaitOver}
 	}
 	return s
@@ -144,19 +144,20 @@ func (p *loopPair) saveSide(i int) SavedSide {
 	s := &p.sides[i]
 	v := SavedSide{
 		Silence: ticksToDuration(p.owner().now - int64(s.lastReceived)),
-		Ended:   s.readEnded, CloseNotify: s.closeNotifySent, Finished: s.writeEnded, Unfollowed: p.unfollowed[i],
+		Ended:   s.readEnded, CloseNotify: s.closeNotifySent, Finished: s.writeEnded, Unfollowed: p.followerGaveUp[i],
 	}
 	if s.tls != nil {
 		rec := s.tls.records.Save()
 		v.TLS = &rec
 	}
 	if s.backlog != nil {
-		v.Unsent, v.Uncounted = s.backlog.pending, s.backlog.uncountedPayload
+		v.Unsent, v.Uncounted = s.backlog.pending, s.backlog.notCountedAsSent
 	}
 	return v
 }
 
-func (p *loopPair) resume() { p.loop.Load().post(message{pair: p, wasRelayed: true}) }
+// resume gives the pair back to its loop.
+func (p *loopPair) resume() { p.loop.Load().post(message{pair: p, keepIdleTime: true}) }
 
 // release implements [Detached.Release].
 func (p *loopPair) release() {
@@ -168,10 +169,10 @@ func (p *loopPair) release() {
 	l.relay.active.Done()
 }
 
-// abandon implements [Detached.Close].
-func (p *loopPair) abandon(why Reason) {
+// closeSilently implements [Detached.Close].
+func (p *loopPair) closeSilently(why Reason) {
 	p.setReason(why, nil)
-	p.loop.Load().post(message{pair: p, close: true, abandon: true})
+	p.loop.Load().post(message{pair: p, close: true, sendNothing: true})
 }
 
 // deferClose records a close of a detached pair, which takes effect if the pair is resumed. g is nil for Close.
@@ -195,13 +196,13 @@ func (r *Relay) adopt(s Saved, clientFD, upstreamFD int, o Options, done func(Re
 	return p, nil
 }
 
-// assignRestored gives the pair to the loop with the same index as in the previous process, so that the load stays balanced. It chooses
-// another loop if that one has reached [Relay.maxPairsPerLoop]. The previous process may have had fewer loops, or no such limit.
+// assignRestored gives the pair to the loop with the same index as in the previous process, so that the load stays balanced. That loop
+// may be crowded, because the previous process may have had fewer loops, or no [Relay.maxPairsPerLoop].
 func (r *Relay) assignRestored(p *loopPair, loop int) {
-	l := r.prefer(r.loops[uint(loop)%uint(len(r.loops))])
+	l := r.chooseOtherIfCrowded(r.loops[uint(loop)%uint(len(r.loops))])
 	l.countPairs(1)
 	r.active.Add(1)
-	l.post(message{pair: p, wasRelayed: true})
+	l.post(message{pair: p, keepIdleTime: true})
 }
 
 // restore returns a pair without descriptors.
@@ -214,8 +215,8 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 		return nil, errInvalidSaved
 	}
 	p := &loopPair{follow: o.Follow}
-	p.clientWindow.savedTimeoutMs = int32(min(max(s.SuspendedUserTimeout.Milliseconds(), 0), math.MaxInt32))
-	p.noteWriteToClient()
+	p.clientWindow.suspendedTimeoutMs = int32(min(max(s.SuspendedUserTimeout.Milliseconds(), 0), math.MaxInt32))
+	p.watchClientSendQueue() // Earlier writes may be unacknowledged.
 	p.pairState = newPairState(Options{
 		Idle: min(s.Idle, math.MaxInt32*tick), IdleClient: s.IdleClient, Linger: min(s.Linger, math.MaxInt32*tick), Counters: o.Counters,
 	}, done)
@@ -247,9 +248,9 @@ func (p *loopPair) restoreSide(i int, v *SavedSide, now int64) error {
 		silence = min(silence, idle-1)
 	}
 	p.sides[i] = side{lastReceived: int32(now - silence), readEnded: v.Ended, closeNotifySent: v.CloseNotify, writeEnded: v.Finished}
-	p.unfollowed[i] = v.Unfollowed
+	p.followerGaveUp[i] = v.Unfollowed
 	if len(v.Unsent) > 0 {
-		p.sides[i].backlog = &backlog{pending: v.Unsent, uncountedPayload: v.Uncounted}
+		p.sides[i].backlog = &backlog{pending: v.Unsent, notCountedAsSent: v.Uncounted}
 		p.watchWrites[i] = true
 	}
 	if v.TLS == nil {

@@ -273,7 +273,7 @@ func (w *handoverWorld) states(p *loopPair) (all []string) {
 		add("half-closed by the relay", s.writeEnded)
 	}
 	add("graceful close", p.pendingClose != nil)
-	add("reads to do", p.queued)
+	add("reads to do", p.inMoreToRead)
 	return all
 }
 

@@ -17,15 +17,15 @@ type SavedStream struct {
 	Handler []byte        // the state of the handler, in a format of its own
 }
 
-// StreamPair is the handle of a single stream that can be handed over. It adds Detach to [Pair]. Another package implements it.
+// StreamPair lets the proxy treat a gRPC client's stream like a [Pair], and hand it over. Package exhook/carrier implements it.
 type StreamPair interface {
 	Pair
-	// Detach detaches the stream as soon as its [Handler] can be saved, and gives up after the given time. It calls done once, with the
+	// Detach calls [DetachStream] as soon as the [Handler] can be saved, and gives up after the given time. It calls done once, with the
 	// detached stream or the reason why it stays in this process. Both are zero if the stream has ended. Neither Detach nor done may block.
 	Detach(within time.Duration, done func(*DetachedStream, Stay))
 }
 
-// StaysBusy is a reason why a stream stays in this process: open gRPC calls kept its handler from being saved in time.
+// StaysBusy means that a stream stays in this process because open gRPC calls kept its handler from being saved in time.
 const StaysBusy Stay = "calls"
 
 // ErrReleased is given to [Handler].Ended after [DetachedStream.Release] and [Relay.Join]. The connection stays open.
@@ -52,14 +52,14 @@ func (d *DetachedStream) Close() { d.end(errAbandoned) }
 
 var errAbandoned = errors.New("the new process failed during the handover of the connection")
 
-// DetachStream suspends a stream's I/O and returns "", or returns the reason why it cannot. Call it from a callback of the stream's
+// DetachStream suspends a stream's I/O. If it cannot, it returns nil and the reason. Call it from a callback of the stream's
 // [Group]. After [DetachedStream.Resume], resumed is called before any other callback of the stream.
 func DetachStream(s Stream, resumed func()) (*DetachedStream, Stay) {
 	detachable, ok := s.(interface {
 		detach(resumed func()) (*DetachedStream, Stay)
 	})
 	if !ok {
-		return nil, StaysSystem // not in an event loop
+		return nil, StaysSystem // its relay has no event loops
 	}
 	return detachable.detach(resumed)
 }

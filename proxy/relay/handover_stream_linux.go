@@ -9,7 +9,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// detach implements [DetachStream], with which an upgrade passes a stream to the next process. A [Stay] is a reason for failing.
+// detach implements [DetachStream], with which an upgrade passes a stream to the next process. If the stream must stay in this process,
+// the second result says why. resumed runs if the handover is called off.
 func (s *loopStream) detach(resumed func()) (*DetachedStream, Stay) {
 	if why := s.prepareDetach(); why != "" {
 		return nil, why
@@ -49,7 +50,7 @@ func (s *loopStream) prepareDetach() Stay {
 
 // detachOutput stops reads and writes. It returns a copy of the unsent bytes, encrypted if the stream uses TLS.
 func (s *loopStream) detachOutput() []byte {
-	if n := s.plain.size(); n > 0 {
+	if n := s.plain.size(); n > 0 { // only with TLS
 		s.wire.add(s.group.loop, s.tls.records.Seal(nil, s.plain.unsent()))
 		s.plain.drop(s.group.loop, n)
 	}
@@ -57,7 +58,7 @@ func (s *loopStream) detachOutput() []byte {
 	return slices.Clone(s.wire.unsent())
 }
 
-// startWithUnsent is like start, for a socket from another process or from a split pair. unsent is sent first.
+// startWithUnsent is like start, for a socket from another process or from [Detached.Split]. unsent is sent first.
 func (s *loopStream) startWithUnsent(unsent []byte, newHandler func(Stream) Handler) {
 	s.wire.add(s.group.loop, unsent)
 	s.scheduleFlush()

@@ -9,8 +9,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// After a TLS handshake, package record takes the encryption over from crypto/tls. This file collects the keys and sequence numbers
-// that it needs, which crypto/tls does not expose.
+// After a TLS handshake, package record takes the encryption over from crypto/tls (the "switch"). This file collects the keys and
+// sequence numbers that it needs, which crypto/tls does not expose.
 
 // secrets is the tls.Config.KeyLogWriter of one connection, and collects its secrets. They are passed on only to the next mqedge process in
 // an upgrade. The master secret is also stored in encrypted session tickets.
@@ -47,8 +47,8 @@ func (s *secrets) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// handshakeRecords returns a record layer that decrypts and re-encrypts this side's TLS 1.3 handshake, in order to fragment it. It returns
-// nil if the secret is unknown.
+// handshakeRecords returns a record layer that decrypts and re-encrypts this side's TLS 1.3 handshake, to split it for a client that needs
+// small records. It returns nil if the secret is unknown.
 func (s *secrets) handshakeRecords(suite uint16) *record.State {
 	if s == nil {
 		return nil
@@ -60,16 +60,17 @@ func (s *secrets) handshakeRecords(suite uint16) *record.State {
 	return rec
 }
 
-const asClient, asServer = true, false
+const asClient, asServer = true, false // values for isClient
 
-// newRecordLayer returns the replacement for crypto/tls, or nil if crypto/tls must go on. A TLS 1.3 client uses deferSwitch instead.
-func (s *secrets) newRecordLayer(state tls.ConnectionState, t *tlsObserver, isClient bool) *record.State {
+// newRecordLayer returns the replacement for crypto/tls, or nil if crypto/tls must go on. For TLS 1.3 to an endpoint, see deferSwitch.
+func (s *secrets) newRecordLayer(state tls.ConnectionState, t *tlsInterceptor, isClient bool) *record.State {
 	if state.Version == tls.VersionTLS13 {
 		rec, err := record.New(record.Secrets{Suite: state.CipherSuite, Read: s.client, Write: s.server})
 		if err != nil {
 			return nil
 		}
-		// Trial decryption of the last sent record finds its sequence number, or proves that the traffic key is still unused.
+		// Session tickets may have used the traffic key. Either SkipWritten counts them by trial decryption, or EndsInHandshake proves that
+		// there are none.
 		recordsSent := rec.SkipWritten(t.lastSentRecord)
 		sequenceKnown := recordsSent > 0 || record.EndsInHandshake(state.CipherSuite, s.ownHandshake, t.lastSentRecord)
 		if !sequenceKnown {
@@ -94,9 +95,9 @@ func (s *secrets) newRecordLayer(state tls.ConnectionState, t *tlsObserver, isCl
 	return rec
 }
 
-// tlsObserver sees the bytes of a handshake, and keeps what package record needs. It gives crypto/tls at most one record at a
+// tlsInterceptor sees the bytes of a handshake, and keeps what package record needs. It gives crypto/tls at most one record at a
 // time, so that crypto/tls holds no bytes that follow the handshake.
-type tlsObserver struct {
+type tlsInterceptor struct {
 	header     [record.HeaderLen]byte
 	headerRead int // bytes of the current record's header
 	bodyLeft   int // unread bytes of the current record
@@ -104,11 +105,11 @@ type tlsObserver struct {
 	sentHello, receivedHello hello
 	lastSentRecord           []byte
 	encryptedRecords         int             // received since change_cipher_spec, or since the handshake if pendingSwitch is set
-	pendingSwitch            *deferredSwitch // set while crypto/tls is kept for an endpoint's TLS 1.3 session tickets
+	pendingSwitch            *deferredSwitch // nil unless the switch waits for an endpoint's TLS 1.3 session tickets
 
 	hooks     *handshakeHooks // nil if this side is the client
 	secrets   *secrets        // nil if they are not collected
-	fragments fragmentState   // splits the handshake for a client that needs small records
+	fragments fragmentState
 }
 
 const (
@@ -117,7 +118,7 @@ const (
 	typeApplicationData  = 23
 )
 
-// readRecord is Read for crypto/tls while c has a tlsObserver. It never reads past the end of the current record.
+// readRecord is Read for crypto/tls while c has a tlsInterceptor. It never reads past the end of the current record.
 func (c *Conn) readRecord(p []byte) (int, error) {
 	if len(c.unread) == 0 {
 		b, err := c.readChunk()
@@ -126,13 +127,13 @@ func (c *Conn) readRecord(p []byte) (int, error) {
 		}
 		c.unread = slices.Clone(b)
 	}
-	n := c.tlsObserver.read(p, c.unread)
+	n := c.interceptor.read(p, c.unread)
 	c.unread = c.unread[n:]
 	return n, nil
 }
 
 // read copies the next bytes of a record from b to p, and returns how many.
-func (t *tlsObserver) read(p, b []byte) int {
+func (t *tlsInterceptor) read(p, b []byte) int {
 	if t.bodyLeft == 0 {
 		if t.headerRead == len(t.header) {
 			t.headerRead = 0 // the previous record was empty
@@ -162,7 +163,7 @@ func (t *tlsObserver) read(p, b []byte) int {
 }
 
 // wrote observes what crypto/tls sends. b consists of complete records.
-func (t *tlsObserver) wrote(b []byte) {
+func (t *tlsInterceptor) wrote(b []byte) {
 	if t.pendingSwitch != nil {
 		t.pendingSwitch.sent += countRecords(b)
 		return

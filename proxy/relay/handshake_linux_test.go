@@ -37,7 +37,7 @@ func TestTLS13RecordsAreSwitchedOnlyWithAProvenSequenceNumber(t *testing.T) {
 		"an incomplete first ticket":  {two[:10], false},
 		"an incomplete second ticket": {two[:len(two)-1], false},
 	} {
-		rec := s.newRecordLayer(state, &tlsObserver{lastSentRecord: slices.Concat(flight, test.after)}, false)
+		rec := s.newRecordLayer(state, &tlsInterceptor{lastSentRecord: slices.Concat(flight, test.after)}, false)
 		if switched := rec != nil; switched != test.want {
 			t.Errorf("%s: switched = %v, want %v", name, switched, test.want)
 		}
@@ -48,7 +48,7 @@ func TestAnEndpointsRecordsAreSwitchedOnlyIfFinishedWasWrittenLast(t *testing.T)
 	s, state := finished13()
 	for more, want := range []bool{true, false} {
 		written := slices.Concat(sealedRecords(t, s.ownHandshake, 1), sealedRecords(t, s.client, more))
-		if switches := s.deferSwitch(state, &tlsObserver{lastSentRecord: written}) != nil; switches != want {
+		if switches := s.deferSwitch(state, &tlsInterceptor{lastSentRecord: written}) != nil; switches != want {
 			t.Errorf("%d records after Finished: switches = %v, want %v", more, switches, want)
 		}
 	}
@@ -83,7 +83,7 @@ func TestEveryKindOfTLS13HandshakeIsSwitched(t *testing.T) {
 					t.Errorf("%s, tickets: %v, round %d: the connection is a %T, want a *TLS", name, tickets, round, a.conn)
 				}
 				toEndpoint, _ := unwrapConn(meet(t, r, server, client, true, asItIs).conn)
-				if toEndpoint.tryReplaceStdTLS().ownTLS == nil {
+				if toEndpoint.trySwitchToOwnTLS().ownTLS == nil {
 					t.Errorf("%s, tickets: %v, round %d: crypto/tls keeps the records to an endpoint", name, tickets, round)
 				}
 			}

@@ -12,24 +12,21 @@ import (
 // This file decides in which order a loop begins TLS handshakes. That matters in a reconnect storm, when clients arrive faster than the
 // loop can compute their handshakes.
 //
-// Each connection's setup, the code given to [Relay.Go], runs in a coroutine. Before it computes a handshake, the setup waits in a queue
-// for its turn. A queue gives out one turn at a time, which lasts until the coroutine yields. Later steps of a setup need no turn, and
-// neither does accepting, so they never wait behind a whole storm.
+// Each connection's setup, the code given to [Relay.Go], runs in a coroutine. To compute a handshake, it needs a turn from a queue. A queue
+// gives out one turn at a time, which lasts until the coroutine yields. Later steps of a setup need no turn, and neither does accepting,
+// so they never wait behind a whole storm.
 //
-// A queue is served FIFO while its oldest client has waited at most maxFIFOWait, and otherwise LIFO. The oldest client is then probably
-// about to give up, and the work for it would be lost. For example, a client that gives up after 10 s and has waited 9.9 s will leave
-// before its login is complete. The older clients get their turn as soon as clients arrive more slowly than the loop serves them.
+// A queue is served FIFO while its oldest client has waited at most maxFIFOWait, and otherwise LIFO. In a storm, FIFO would make the
+// wait grow until clients give up during their login, and the work for them would be lost. The older clients get their turn when the
+// storm subsides.
 //
-// The stacks of thousands of coroutines would slow the garbage collector down. So most connections wait before their setup begins, without
-// a coroutine. Connections that have sent nothing are served last, because their coroutines would only wait.
+// A connection can wait in two ways:
+//   - Most wait before their setup begins, because the stacks of thousands of coroutines would slow the garbage collector down. They are
+//     charged to the budget of memory and files, but their listener's limits and timeouts do not apply yet. Those that have sent nothing
+//     are served last, because their coroutines would only wait.
+//   - A running setup waits when it has read the ClientHello and has no turn, for example because the ClientHello came in pieces.
 //
-// Before its setup, a connection is charged to the budget of memory and files, but its listener's limits and timeouts do not apply yet.
-//
-// If a ClientHello is incomplete when its turn comes, the setup waits for the rest, and then joins the queue again.
-//
-// The kernel's accept queue is always served oldest first, so the relay empties that queue as fast as the budget allows. Clients for which
-// the budget has no capacity stay in the kernel's queue, in order of arrival. The portable implementation has no queue of handshakes, and
-// only discards clients that have left.
+// The kernel's accept queue cannot be served LIFO, so the relay empties it as fast as the budget allows.
 
 const (
 	// maxFIFOWait is how long the oldest client may have waited before a queue serves the newest client first. It is far less than any
@@ -101,8 +98,8 @@ func (l *loop) giveHandshakeTurns() {
 
 // postpones reports whether w must wait for its first bytes although the turn is free.
 //
-// A postponed client uses up budget, and cannot be refused until its setup runs. In a shortage, slow devices would be closed to make room
-// for it. So nothing is postponed unless the budget is ample.
+// Postponing needs an ample budget. A postponed client holds memory and cannot be refused yet, so in a shortage the proxy would close slow
+// devices to make room for it.
 func (l *loop) postpones(w *waitingHandshake) bool {
 	crowded := l.coroutines >= manyCoroutines
 	maySendSoon := w.isSilent() && l.wokeAt.Sub(w.since) < maxSilentWait
@@ -196,12 +193,13 @@ func (l *loop) startOrQueueSetup(c *Conn, setup func()) {
 }
 
 // waitsBeforeSetup reports whether s waits in a queue before its setup begins. That requires knowing the right queue without reading
-// anything. If hooks and devices share a listener, only the ClientHello tells them apart, so the setup has to begin first.
+// anything. If hook connections and devices share a listener, only the ClientHello tells them apart.
 func (s *socket) waitsBeforeSetup() bool {
 	if !s.expectsHandshake || s.aborted {
 		return false
 	}
-	mixesHooksAndDevices := budget.Clients(s.acceptor.clientKind.Load()) == budget.SomeHooks
+	clientKind := budget.Clients(s.acceptor.clientKind.Load())
+	mixesHooksAndDevices := clientKind == budget.SomeHooks
 	return !mixesHooksAndDevices
 }
 

@@ -105,11 +105,11 @@ func (h hello) newestVersion() (newest uint16) {
 	return newest
 }
 
-const (
-	// devicePayload is the default limit for the payload of a TLS record to a client. Many devices have a buffer of only 4096 bytes, and
-	// cannot negotiate a record size. The difference leaves room for the cipher's overhead: at most 85 bytes, with AES-CBC and SHA-384.
-	devicePayload = 4000
+// defaultPayloadLimit applies to TLS records to a client. Many devices have a buffer of only 4096 bytes, and cannot negotiate a record
+// size. The other 96 bytes cover the cipher's overhead: at most 85 bytes, with AES-CBC and SHA-384.
+const defaultPayloadLimit = 4000
 
+const (
 	maxFragmentLength    = 1  // RFC 6066 section 4
 	pointFormats         = 11 // RFC 8422 section 5.1.2
 	extendedMasterSecret = 23 // RFC 7627 section 5.1
@@ -117,13 +117,13 @@ const (
 	minRecordSize        = 64 // a client must not ask for less
 )
 
-// maxPayload returns how much payload a record to the client that sent h may have. If configured is 0, devicePayload applies.
+// maxPayload returns how much payload a record to the client that sent h may have. If configured is 0, defaultPayloadLimit applies.
 func (h hello) maxPayload(version, configured uint16) int {
 	asked := h.askedSize()
 	if version == tls.VersionTLS13 {
 		asked-- // the encrypted type of the record counts as well (RFC 8449 section 4)
 	}
-	return min(asked, int(cmp.Or(configured, devicePayload)))
+	return min(asked, int(cmp.Or(configured, defaultPayloadLimit)))
 }
 
 // askedSize returns the lowest record size that the client asks for with max_fragment_length or record_size_limit, or else the maximum of
@@ -143,10 +143,12 @@ func (h hello) askedSize() int {
 
 // acceptsFragments reports whether a handshake message to the client may be split over several records.
 //
-// Mbed TLS before 3.6.3 cannot reassemble such a message, but it accepts a whole one, whatever record size it has asked for. The two
-// extensions below are its fingerprint. wolfSSL has the same fingerprint, which is harmless, because it accepts whole messages too.
+// Mbed TLS before 3.6.3 cannot reassemble such a message, but it accepts a whole one, whatever record size it has asked for. Its
+// fingerprint is that it offers the extended master secret, and only the uncompressed point format. wolfSSL looks the same, which is
+// harmless, because it accepts whole messages too.
 func (h hello) acceptsFragments() bool {
-	return h.extension(extendedMasterSecret) == nil || !bytes.Equal(h.extension(pointFormats), []byte{1, 0})
+	onlyUncompressed := []byte{1, 0}
+	return h.extension(extendedMasterSecret) == nil || !bytes.Equal(h.extension(pointFormats), onlyUncompressed)
 }
 
 // extension returns the body of an extension, or nil if there is none.

@@ -28,23 +28,23 @@ func TestRecordsAreAsSmallAsAClientAsks(t *testing.T) {
 		hello        hello
 		tls12, tls13 int
 	}{
-		"nothing":                  {clientHello(name), devicePayload, devicePayload},
+		"nothing":                  {clientHello(name), defaultPayloadLimit, defaultPayloadLimit},
 		"fragments of 512":         {clientHello(name, fragment(1)), 512, 511},
 		"fragments of 1024":        {clientHello(fragment(2), name), 1024, 1023},
 		"fragments of 2048":        {clientHello(fragment(3)), 2048, 2047},
-		"fragments of 4096":        {clientHello(fragment(4)), devicePayload, devicePayload},
+		"fragments of 4096":        {clientHello(fragment(4)), defaultPayloadLimit, defaultPayloadLimit},
 		"records of 64":            {clientHello(record(64)), 64, 63},
 		"records of 1000":          {clientHello(name, record(1000)), 1000, 999},
-		"records of 16385":         {clientHello(record(16385)), devicePayload, devicePayload},
+		"records of 16385":         {clientHello(record(16385)), defaultPayloadLimit, defaultPayloadLimit},
 		"both":                     {clientHello(fragment(1), record(700)), 512, 511},
 		"both, the other smaller":  {clientHello(fragment(2), record(700)), 700, 699},
-		"fragments of no size":     {clientHello(fragment(5)), devicePayload, devicePayload},
-		"fragments of code 0":      {clientHello(fragment(0)), devicePayload, devicePayload},
-		"records below the lowest": {clientHello(record(63)), devicePayload, devicePayload},
+		"fragments of no size":     {clientHello(fragment(5)), defaultPayloadLimit, defaultPayloadLimit},
+		"fragments of code 0":      {clientHello(fragment(0)), defaultPayloadLimit, defaultPayloadLimit},
+		"records below the lowest": {clientHello(record(63)), defaultPayloadLimit, defaultPayloadLimit},
 		"an empty extension":       {clientHello([]byte{0, 28, 0, 0}, fragment(1)), 512, 511},
-		"a truncated extension":    {clientHello([]byte{0, 28, 0, 9, 1}), devicePayload, devicePayload},
-		"no extensions":            {clientHello()[:47], devicePayload, devicePayload},
-		"no hello":                 {nil, devicePayload, devicePayload},
+		"a truncated extension":    {clientHello([]byte{0, 28, 0, 9, 1}), defaultPayloadLimit, defaultPayloadLimit},
+		"no extensions":            {clientHello()[:47], defaultPayloadLimit, defaultPayloadLimit},
+		"no hello":                 {nil, defaultPayloadLimit, defaultPayloadLimit},
 	} {
 		var received hello
 		for piece := range slices.Chunk(append(c.hello, "the next message"...), 3) {

@@ -38,8 +38,8 @@ type HandshakeError struct {
 func (e *HandshakeError) Error() string { return e.Err.Error() }
 func (e *HandshakeError) Unwrap() error { return e.Err }
 
-// withCertificate returns the error of a handshake as a [*HandshakeError] if a certificate was chosen.
-func (h *handshakeHooks) withCertificate(err error) error {
+// asHandshakeError returns the error of a handshake as a [*HandshakeError] if a certificate was chosen.
+func (h *handshakeHooks) asHandshakeError(err error) error {
 	if h.hello == nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (h *handshakeHooks) withCertificate(err error) error {
 // copy of a tls.Config. It only finds the connection's hooks, which then supply the real configuration.
 func newServerConfig() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		return hello.Conn.(*Conn).tlsObserver.hooks.configFor(hello)
+		return hello.Conn.(*Conn).interceptor.hooks.configFor(hello)
 	}}
 }
 
@@ -77,7 +77,7 @@ func (h *handshakeHooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, err
 // awaitTurn returns nil when the cryptography for hello may begin, and io.EOF if the client has left. It waits only in an event loop.
 func (h *handshakeHooks) awaitTurn(hello *tls.ClientHelloInfo) error {
 	if h.conn.inLoop() {
-		offersHTTP2 := slices.Contains(hello.SupportedProtos, "h2") // gRPC has its own queue, so that devices cannot starve it.
+		offersHTTP2 := slices.Contains(hello.SupportedProtos, "h2") // h2 suggests gRPC, which gets its own queue so devices cannot starve it.
 		if err := h.conn.socket.awaitHandshakeTurn(offersHTTP2); err != nil {
 			return err
 		}
@@ -116,10 +116,9 @@ func (h *handshakeHooks) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certif
 	return new(h.withHookedKey(*c)), nil
 }
 
-// wrapSession implements tls.Config.WrapSession. It tells the connection that a ticket follows. In TLS 1.2, it also stores the master
-// secret in the ticket, for unwrapSession.
+// wrapSession implements tls.Config.WrapSession. In TLS 1.2, it stores the master secret in the ticket, for unwrapSession.
 func (h *handshakeHooks) wrapSession(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
-	h.conn.ticket.expect(state.Version)
+	h.conn.ticket.expect(state.Version) // lets [Conn.DelayTicket] hold the ticket back
 	if h.secrets != nil && state.Version == tls.VersionTLS12 {
 		h.secrets.addMasterTo(session)
 	}
@@ -138,7 +137,7 @@ func (h *handshakeHooks) unwrapSession(ticket []byte, state tls.ConnectionState)
 	session, err := unwrap(ticket, state)
 	if session != nil && h.secrets != nil && state.Version == tls.VersionTLS12 {
 		h.secrets.readMasterFrom(session)
-		h.secrets.fallBackToEncodedMaster()
+		h.secrets.decodeMasterIfMissing()
 	}
 	return session, err
 }
@@ -182,7 +181,7 @@ type hookedKey struct {
 	hooks *handshakeHooks
 }
 
-// prepare calls beforeFullHandshake. If the key is slow, it also has another thread poll for the other event loops.
+// prepare calls beforeFullHandshake. If the key is slow, it also lets another thread take over the polling for all event loops.
 func (k hookedKey) prepare() error {
 	if err := k.hooks.callBeforeFullHandshake(); err != nil {
 		return err

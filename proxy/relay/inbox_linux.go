@@ -10,21 +10,21 @@ type message struct {
 	leftOver       *[2]leftOver       // for each side, bytes that were received already; nil for none
 	registered     [2]bool            // sides whose sockets are in the loop's epoll instance already
 	epollUnchanged [2]bool            // registered sides that do not even need EPOLL_CTL_MOD
-	keepAlive      postponedKeepAlive // still to be applied to the endpoint's socket
-	wasRelayed     bool               // the pair was relayed before, so its idle time continues
+	tcpKeepAlive   postponedKeepAlive // for the endpoint's socket
+	keepIdleTime   bool               // the pair was relayed before
 	close          bool
 	graceful       *gracefulClose // with close: nil closes the pair at once
 	detach         *detachRequest // take the pair out of the loop, for an upgrade or a live move
-	abandon        bool           // with close: close the sockets of a detached pair without sending anything
+	sendNothing    bool           // with close, for a detached pair: just close the sockets
 
 	call  func()     // a function to call in the loop
-	group *loopGroup // if set, run belongs to this group of streams
-	run   func()     // with group: a function from Group.Do; with conn: its setup
+	group *loopGroup // if set, task belongs to this group of streams
+	task  func()     // with group: a function from Group.Do; with conn: its setup
 
-	// For the coroutine that runs the setup of conn:
+	// For the setup of conn, the coroutine that prepares it for relaying:
 	conn          *Conn
-	abort         bool // end its waits
-	goroutineDone bool // its runInGoroutine has finished
+	abortSetup    bool // make its waits fail
+	goroutineDone bool // see [coroutine.runInGoroutine]
 	wake          bool // resume it, if there is one
 }
 
@@ -46,7 +46,7 @@ func (l *loop) post(m message) bool {
 	return true
 }
 
-// stop makes run return. No pair may be left.
+// stop makes [loop.run] return. No pair may be left.
 func (l *loop) stop() {
 	l.mu.Lock()
 	l.stopping = true
@@ -62,8 +62,8 @@ func (l *loop) prepareSleep() bool {
 	return l.asleep
 }
 
-// readInbox handles a limited number of messages, and reports whether the loop has to end. When a batch is used up, it swaps that buffer
-// with the inbox.
+// readInbox handles a limited number of messages, and reports whether the loop has to end. To hold the lock only briefly, it takes the
+// whole inbox at once, as inboxBatch. unhandled is the rest of that batch.
 func (l *loop) readInbox() (end bool) {
 	if len(l.unhandled) == 0 {
 		if cap(l.inboxBatch) > maxIdleInbox {
@@ -84,10 +84,10 @@ func (l *loop) readInbox() (end bool) {
 			m.call()
 		case m.group != nil:
 			m.group.hadEvent = true
-			m.run()
-		case m.run != nil:
-			l.startOrQueueSetup(m.conn, m.run)
-		case m.abort:
+			m.task()
+		case m.task != nil:
+			l.startOrQueueSetup(m.conn, m.task)
+		case m.abortSetup:
 			l.abortSetup(m.conn)
 		case m.goroutineDone:
 			l.goroutineDone(m.conn)
@@ -99,10 +99,11 @@ func (l *loop) readInbox() (end bool) {
 			l.detach(m)
 		case !m.close:
 			l.startRelaying(m)
+		// The remaining cases close a pair.
 		case m.pair.loop.Load() != l:
 			m.pair.loop.Load().post(*m) // another loop has the pair now
-		case m.pair.finished:
-		case m.abandon:
+		case m.pair.finished: // closed already
+		case m.sendNothing:
 			m.pair.finish()
 		case m.pair.detached:
 			m.pair.deferClose(m.graceful)

@@ -24,7 +24,7 @@ func Independent(c net.Conn) (net.Conn, error) {
 	if err := layers.conn.leaveLoop(); err != nil {
 		return nil, err
 	}
-	layers.conn.independent, layers.conn.tlsObserver = true, nil
+	layers.conn.independent, layers.conn.interceptor = true, nil
 	switch {
 	case layers.ownTLS != nil:
 		return &independentTLS{TLS: layers.ownTLS}, nil

@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// independentUnsent is TCP_NOTSENT_LOWAT for a connection from [Independent]: how many unsent bytes the kernel accepts. No event loop can
-// throttle such a connection, and the send buffer of a slow download would otherwise take megabytes of the cgroup's memory.
-const independentUnsent = 128 << 10
+// unsentLimitOutsideLoop is TCP_NOTSENT_LOWAT for a connection that has left its event loop, for example for net/http. No loop can
+// throttle it, and the send buffer of a slow download would otherwise take megabytes of the cgroup's memory.
+const unsentLimitOutsideLoop = 128 << 10
 
 // leaveLoop moves the socket from its event loop to Go's netpoller. On error the socket is closed.
 func (c *Conn) leaveLoop() error {
@@ -20,17 +20,18 @@ func (c *Conn) leaveLoop() error {
 	if s.fd < 0 {
 		return net.ErrClosed
 	}
-	if c.ticket != nil { // Send a TLS session ticket that was held back.
-		if _, err := s.write(c.ticket.filter(nil)); err != nil {
+	if c.ticket != nil { // Send a delayed TLS session ticket.
+		heldBack := c.ticket.filter(nil)
+		if _, err := s.write(heldBack); err != nil {
 			s.close()
 			return err
 		}
 		c.ticket = nil
 	}
-	if inEpoll := s.forget(); inEpoll { // Closing s.fd would not remove the socket from epoll, because net.FileConn keeps a duplicate.
+	if inEpoll := s.leaveSlot(); inEpoll { // Closing s.fd would not remove the socket from epoll, because net.FileConn keeps a duplicate.
 		unix.EpollCtl(s.loop.poller.epoll, unix.EPOLL_CTL_DEL, s.fd, nil)
 	}
-	rawSetInt(s.fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, independentUnsent)
+	rawSetInt(s.fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, unsentLimitOutsideLoop)
 	f := os.NewFile(uintptr(s.fd), "client")
 	s.fd = -1
 	defer f.Close()
@@ -57,6 +58,6 @@ func (c *Conn) joinLoop() error {
 	c.tcp.Close()
 	c.tcp, c.raw = nil, nil
 	s.fd, s.readDeadline, s.writeDeadline = fd, 0, 0
-	s.loop.setups.Add(1) // Count the coroutine that [Relay.Go] will start for c.
+	s.loop.setups.Add(1) // The caller will start a new setup for c with [Relay.Go].
 	return nil
 }

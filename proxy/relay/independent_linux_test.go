@@ -107,7 +107,7 @@ func TestTheKernelKeepsLittleUnsentDataOfAnIndependentConnection(t *testing.T) {
 	})
 	defer stop()
 	dialled(t, addr)
-	if got := <-limits; got != independentUnsent {
+	if got := <-limits; got != unsentLimitOutsideLoop {
 		t.Errorf("the limit is %d", got)
 	}
 }

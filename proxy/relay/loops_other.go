@@ -13,6 +13,7 @@ import (
 )
 
 // Only Linux has event loops. These stubs let the shared code compile on other systems, which use portable.go.
+
 type loop struct{}
 
 func (*loop) run()              {}
@@ -22,10 +23,10 @@ func (*loop) stats() LoopStats  { return LoopStats{} }
 func (*loop) post(message) bool { return false }
 
 type message struct {
-	conn  *Conn
-	run   func()
-	abort bool
-	wake  bool
+	conn       *Conn
+	task       func()
+	abortSetup bool
+	wake       bool
 }
 
 func (*Relay) openLoops(int) error { return nil }
@@ -36,9 +37,9 @@ func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, 
 
 type loopPair struct{}
 
-func (*loopPair) resume()        {}
-func (*loopPair) release()       {}
-func (*loopPair) abandon(Reason) {}
+func (*loopPair) resume()              {}
+func (*loopPair) release()             {}
+func (*loopPair) closeSilently(Reason) {}
 
 func (*loopPair) split(Group, [2]func(Stream) Handler) {}
 

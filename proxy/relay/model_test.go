@@ -214,13 +214,13 @@ func modelClient(t *testing.T, r *Relay, v variant, seed uint64, co *net.TCPConn
 	own, err := NewConn(co, nil)
 	must.Succeed(t, err)
 	var keys secrets
-	own.tlsObserver = &tlsObserver{}
+	own.interceptor = &tlsInterceptor{}
 	std := v.peer(t, own, &keys)
 	shaken := make(chan error, 1)
 	go func() { shaken <- std.Handshake() }()
 	inner = v.handshake(t, r, near)
 	must.Succeed(t, <-shaken)
-	own.tlsObserver = nil
+	own.interceptor = nil
 	state := std.ConnectionState()
 	rec, err := record.New(record.Secrets{Suite: state.CipherSuite, Read: keys.server, Write: keys.client})
 	if err != nil || state.Version != tls.VersionTLS13 || v.dials || seed%2 != 0 {

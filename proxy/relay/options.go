@@ -11,16 +11,16 @@ import (
 type TCP struct {
 	// KeepAlive is the longest silence after which the peer is probed, in whole seconds; zero means never.
 	KeepAlive time.Duration
-	// UserTimeout is TCP_USER_TIMEOUT (Linux only): how long sent bytes may remain unacknowledged, and how long a peer may keep its receive
-	// window closed. For unanswered keepalive probes, it counts from the beginning of the silence. Event loops suspend it for a client that
-	// has closed its window but seems alive.
+	// UserTimeout is TCP_USER_TIMEOUT (Linux only): how long sent bytes may remain unacknowledged, or a peer may keep its receive window
+	// closed. For unanswered probes, it counts from when the silence began. Event loops suspend it for a client that has closed its window
+	// but seems alive.
 	UserTimeout time.Duration
 	// ProbeFor is how long unanswered probes continue after KeepAlive before the connection is dropped. Zero means as long as KeepAlive, but
-	// at most a minute. With a UserTimeout, it can affect only the interval between probes.
+	// at most a minute. With a UserTimeout, ProbeFor can affect only the interval between probes.
 	ProbeFor time.Duration
 }
 
-// Apply replaces the options that a connected socket has inherited. It ignores errors: the socket is then closed, as its owner will notice.
+// Apply replaces the options that a connected socket has inherited. It ignores errors, which mean that the socket is closed already.
 func (t TCP) Apply(fd int) { _ = t.setOptions(fd) }
 
 // DialOptions say how to reach an endpoint.
@@ -57,12 +57,12 @@ func (t TCP) jitteredProbes() probeSchedule {
 	return t.schedule(func(longest int) int { return longest - rand.IntN(longest/2+1) })
 }
 
-// schedule drops a silent peer after maxSilence. jitter takes a time in seconds, and returns it or a shorter time.
+// schedule returns the probe times with which the kernel drops a silent peer after maxSilence. jitter may shorten a time in seconds.
 func (t TCP) schedule(jitter func(longest int) int) probeSchedule {
 	idle := jitter(seconds(t.KeepAlive))
 	probingTime := max(seconds(t.maxSilence())-idle, 1)
-	// With a user timeout, the kernel gives up at the first probe that is due after it (tcp_keepalive_timer). This interval makes a probe
-	// due at most two seconds after probingTime.
+	// With a user timeout, the kernel gives up only when a probe is due (tcp_keepalive_timer). So make one due at most two seconds after
+	// probingTime.
 	interval := divideUp(probingTime, minProbes)
 	if t.UserTimeout == 0 { // Any interval works, because the count is chosen to match.
 		longest := min(interval, seconds(t.KeepAlive))

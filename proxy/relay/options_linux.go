@@ -47,15 +47,15 @@ func (t TCP) setSchedule(fd int, p probeSchedule) {
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, p.idle) // This comes last, because it may make the timer fire at once.
 }
 
-// updateKeepAlive is like enableKeepAlive, but leaves a socket alone if jitteredProbes could have chosen its idle time. Setting the
-// options again would send an extra probe.
+// updateKeepAlive is like enableKeepAlive, but does nothing if the socket's idle time matches t already. Setting the options again
+// would send an extra probe.
 func (t TCP) updateKeepAlive(fd int) {
 	if t.KeepAlive == 0 {
 		return
 	}
 	idle, err := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE)
 	longest := seconds(t.KeepAlive)
-	if suits := longest/2 <= idle && idle <= longest; err != nil || suits {
+	if inJitterRange := longest/2 <= idle && idle <= longest; err != nil || inJitterRange {
 		return
 	}
 	// The kernel still counts the unanswered probes of the old schedule. Add them to TCP_KEEPCNT, or the connection could time out too early.
@@ -64,18 +64,18 @@ func (t TCP) updateKeepAlive(fd int) {
 	t.setSchedule(fd, p)
 }
 
-// Adopt applies t to a socket that was inherited in an upgrade of mqedge. It does nothing if t has a user timeout. It removes two
-// leftovers: the user timeout that older versions set by default, possibly many upgrades ago, and the short keepalive that
-// [ProbeEndpoints] sets for an endpoint that seems to have vanished.
+// Adopt removes two leftovers from a socket that was inherited in an upgrade: the user timeout that older versions set by default,
+// possibly many upgrades ago, and the short keepalive that [ProbeEndpoints] sets for a suspect endpoint. If t has a user timeout itself,
+// the socket keeps its options.
 func (t TCP) Adopt(fd int) {
 	if t.UserTimeout > 0 {
 		return
 	}
 	if inherited, err := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT); err != nil || inherited == 0 {
-		t.updateKeepAlive(fd)
+		t.updateKeepAlive(fd) // replaces a short keepalive
 		return
 	}
-	t.enableKeepAlive(fd) // Without the user timeout, the kernel uses TCP_KEEPCNT.
+	t.enableKeepAlive(fd) // sets TCP_KEEPCNT, which was not needed with the user timeout
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, 0)
 }
 
@@ -98,7 +98,8 @@ func (t TCP) setOptions(fd int) error {
 
 // dialer returns the dialer for connections that are not dialled in a loop.
 func (o DialOptions) dialer() net.Dialer {
-	d := net.Dialer{Deadline: o.Deadline, KeepAlive: -1, Control: func(_, _ string, c syscall.RawConn) error {
+	const leftToPrepare = -1
+	d := net.Dialer{Deadline: o.Deadline, KeepAlive: leftToPrepare, Control: func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) { o.prepare(int(fd)) })
 	}}
 	if o.Source.IsValid() {

@@ -12,7 +12,7 @@ import (
 type backlog struct {
 	pending          []byte
 	pipe             *pipe  // nil unless data is spliced
-	uncountedPayload uint64 // bytes that are not counted as sent yet, although some may have been sent
+	notCountedAsSent uint64 // bytes of payload; some may have been sent
 	charged          int32  // bytes charged to the memory budget for pending
 }
 
@@ -41,14 +41,14 @@ func (p *loopPair) countSent(s *side, n uint64) {
 	}
 }
 
-// countBacklogSentExcept counts the backlog's payload as sent, except for its last unsent bytes.
-func (p *loopPair) countBacklogSentExcept(s *side, unsent int) {
+// countBacklogProgress counts the backlog's payload as sent, except for the remaining bytes.
+func (p *loopPair) countBacklogProgress(s *side, remaining int) {
 	b := s.backlog
-	if b == nil || b.uncountedPayload <= uint64(unsent) {
+	if b == nil || b.notCountedAsSent <= uint64(remaining) {
 		return
 	}
-	n := b.uncountedPayload - uint64(unsent)
-	b.uncountedPayload -= n
+	n := b.notCountedAsSent - uint64(remaining)
+	b.notCountedAsSent -= n
 	p.countSent(s, n)
 }
 
@@ -106,7 +106,7 @@ func (p *loopPair) writeWithFlags(s *side, b []byte, payload uint64, flags uintp
 		return
 	}
 	s.backlog.pending = append(s.backlog.pending, b...)
-	s.backlog.uncountedPayload += payload
+	s.backlog.notCountedAsSent += payload
 	p.owner().setCharge(&s.backlog.charged, cap(s.backlog.pending))
 	p.watchWritable(s)
 }
@@ -143,13 +143,13 @@ func (p *loopPair) flush(s *side) {
 		return
 	}
 	if b.pending = b.pending[n:]; len(b.pending) == 0 {
-		p.countBacklogSentExcept(s, 0)
+		p.countBacklogProgress(s, 0)
 		p.owner().releaseCharge(&b.charged)
 		s.backlog = nil // an idle pair holds no buffer
 	}
 }
 
-// writeSome writes as much as the socket accepts.
+// writeSome returns no error if the socket is full.
 func writeSome(fd int, b []byte, flags uintptr) (n int, err error) {
 	for n < len(b) {
 		m, err := rawSend(fd, b[n:], flags)
@@ -171,7 +171,7 @@ func writeSome(fd int, b []byte, flags uintptr) (n int, err error) {
 
 // writeFailed drops all output to s. What s has already sent is still forwarded, and the other side can still be closed normally.
 func (p *loopPair) writeFailed(s *side, err error) {
-	p.setEnding(ending{reason: resetBy(int(p.indexOf(s))), err: err, silence: p.timeSinceInput()})
+	p.setEnding(ending{reason: resetBy(int(p.indexOf(s))), err: err, silence: p.measureSilences()})
 	if b := s.backlog; b != nil {
 		p.owner().returnPipe(b.pipe)
 		p.owner().releaseCharge(&b.charged)

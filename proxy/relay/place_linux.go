@@ -8,7 +8,7 @@ import (
 )
 
 // This file decides which event loop carries a connection. A pair is a relayed client with its endpoint. A setup is the coroutine that
-// runs for a connection before it is relayed. A tick is 100 ms.
+// runs for a connection before it is relayed. A tick is 100 ms. shed_linux.go moves pairs away from overloaded loops.
 //
 // With small messages, most of the CPU time goes into waking up. One loop that is awake anyway carries such messages more cheaply than two
 // loops that sleep in between. So the loops are filled in order: with 3,000 quiet devices, the first loop has 2,048 pairs, the
@@ -27,7 +27,7 @@ const (
 	// A load is the share of a tick that a loop has spent on connections after their setup, in thousandths.
 	spareLoad = 500 // Below this load, a loop takes pairs from other loops.
 	busyLoad  = 600 // From this load on, a loop gets no new pairs while a different loop has less to do.
-	fullLoad  = 850 // From this load on, a loop gives pairs away.
+	fullLoad  = 850 // From this load on, a loop is overloaded, and gives pairs away.
 
 	// maxShed is how many pairs a loop gives away in one tick. Each pair costs two system calls in each of the two loops.
 	maxShed = 1024
@@ -42,7 +42,7 @@ type occupancy struct {
 	pairCount    atomic.Int32 // The number of pairs, including pairs that are detached or on their way here.
 	setups       atomic.Int32 // The setups that are running or about to start.
 	load         atomic.Int32 // During the last tick.
-	claimedUntil atomic.Int64 // Until this tick, full loops give this loop no pairs, because one of them has just done so.
+	claimedUntil atomic.Int64 // Until this tick, overloaded loops give this loop no more pairs.
 	_            [cacheLine]byte
 }
 
@@ -105,16 +105,15 @@ func (r *Relay) chooseLoopForSetup(storm bool) *loop {
 }
 
 // chooseLoopAfterSetup returns the loop for a pair that was set up in l, which may be nil. With more than pairsBeforeSpreading
-// connections, the pair stays in l. The pairs of a reconnect storm are then spread as evenly as their handshakes were.
+// pairs and setups, the pair stays in l. The pairs of a reconnect storm are then spread as evenly as their handshakes were.
 func (r *Relay) chooseLoopAfterSetup(l *loop) *loop {
 	if l == nil || r.Live()+r.budget.Starting() <= pairsBeforeSpreading {
 		return r.choose()
 	}
-	return r.prefer(l)
+	return r.chooseOtherIfCrowded(l)
 }
 
-// prefer returns l, or another loop if l has reached maxPairsPerLoop.
-func (r *Relay) prefer(l *loop) *loop {
+func (r *Relay) chooseOtherIfCrowded(l *loop) *loop {
 	if l.pairCount.Load() < r.maxPairsPerLoop() {
 		return l
 	}
@@ -140,10 +139,10 @@ func (l *loop) shedByPairCount() {
 func (l *loop) returnPairsToFirstLoop(elapsedTicks int64) {
 	r := l.relay
 	if l.index == 0 || l.pairCount.Load() == 0 || r.Live() > pairsBeforeSpreading || r.totalLoad() >= spareLoad {
-		l.calmFor = 0
+		l.calmTicks = 0
 		return
 	}
-	if l.calmFor += elapsedTicks; l.calmFor >= minCalmTicks {
+	if l.calmTicks += elapsedTicks; l.calmTicks >= minCalmTicks {
 		const evenIfActive = math.MaxInt64
 		l.transferSome(maxShed, r.loops[0], evenIfActive)
 	}
@@ -160,7 +159,7 @@ func (r *Relay) totalLoad() (sum int32) {
 // continues the search at the slot where the previous call stopped.
 func (l *loop) transferSome(n int32, to *loop, silentSince int64) {
 	n = min(n, maxShed)
-	for left := min(len(l.pairs), maxCheapItemsPerTurn); left > 0 && n > 0; left-- {
+	for left := min(len(l.pairs), maxCheapItemsPerTurn); left > 0 && n > 0; left-- { // A long search would stall the loop.
 		l.lastTransferSlot = (l.lastTransferSlot + 1) % len(l.pairs)
 		if p := l.pairs[l.lastTransferSlot]; p != nil && int64(p.lastActive()) < silentSince {
 			l.transfer(p, to)
@@ -170,14 +169,14 @@ func (l *loop) transferSome(n int32, to *loop, silentSince int64) {
 }
 
 func (l *loop) transfer(p *loopPair, to *loop) {
-	if p.queued { // The other loop gets an event for what is left to read.
-		p.queued = false
+	if p.inMoreToRead { // epoll will report the unread bytes to the other loop.
+		p.inMoreToRead = false
 		l.moreToRead = slices.DeleteFunc(l.moreToRead, func(q *loopPair) bool { return q == p })
 	}
 	l.remove(p)
 	l.pairCount.Add(-1)
 	to.pairCount.Add(1)
-	to.post(message{pair: p, wasRelayed: true})
+	to.post(message{pair: p, keepIdleTime: true})
 }
 
 func (l *loop) stats() LoopStats {

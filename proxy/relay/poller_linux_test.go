@@ -106,7 +106,7 @@ func TestALoopLeavesTheNetpollerOnlyForLongerWork(t *testing.T) {
 		"a download":  {1, 2 * briefWork, true},
 	} {
 		p := openPoller(t)
-		p.gate.wait(time.Now(), p.hasEvents) // This opens the gate.
+		p.gate.wait(time.Now(), p.tryPollFunc) // This opens the gate.
 		for range c.events {
 			fd := must.Value(unix.Eventfd(1, unix.EFD_CLOEXEC))(t)
 			t.Cleanup(func() { unix.Close(fd) })
@@ -133,7 +133,7 @@ func TestAHandshakeLeavesTheNetpollerOnlyForASlowKey(t *testing.T) {
 		"RSA":   {testcert.TLS(t, testcert.NewCA(t), ca.Leaf{RSA: true}).PrivateKey, true},
 	} {
 		l := &loop{poller: openPoller(t)}
-		l.poller.gate.wait(time.Now(), l.poller.hasEvents) // This opens the gate.
+		l.poller.gate.wait(time.Now(), l.poller.tryPollFunc) // This opens the gate.
 		h := handshakeHooks{conn: &Conn{socket: socket{loop: l, coroutine: new(coroutine)}}}
 		key := h.withHookedKey(tls.Certificate{PrivateKey: c.key}).PrivateKey.(crypto.Signer)
 		must.Value(key.Sign(cryptorand.Reader, make([]byte, crypto.SHA256.Size()), crypto.SHA256))(t)

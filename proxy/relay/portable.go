@@ -75,7 +75,7 @@ func (p *portablePair) Close(why Reason) {
 	if p.gracefulState != nil {
 		p.gracefulState.cancel()
 	}
-	p.interrupt(time.Now().Add(p.relay.grace.abort))
+	p.interrupt(time.Now().Add(p.relay.grace.toClosePair))
 }
 
 // interrupt ends reads at once. Writes stop waiting at the given time.
@@ -96,7 +96,7 @@ func (p *portablePair) run(f *flow) {
 	p.client.close(!p.down.discard)
 	p.upstream.close(!p.up.discard)
 	p.relay.livePairs.Add(-1)
-	p.done(p.result(p.timeSinceInput()))
+	p.done(p.result(p.measureSilences()))
 	p.relay.active.Done()
 }
 
@@ -224,11 +224,11 @@ func (f *flow) run() {
 	p := f.pair
 	switch {
 	case errors.Is(err, io.EOF):
-		p.setEnding(ending{reason: f.closed, silence: p.timeSinceInput()})
+		p.setEnding(ending{reason: f.closed, silence: p.measureSilences()})
 		p.linger(p.options.linger)
 	case isTimeout(err): // Close has interrupted the read, and has set the reason.
 	default:
-		p.setEnding(ending{reason: f.srcBroke, err: err, silence: p.timeSinceInput()})
+		p.setEnding(ending{reason: f.srcBroke, err: err, silence: p.measureSilences()})
 		p.linger(int32(timeoutTicks(p.relay.grace.afterError)))
 	}
 	closingGracefully := p.sendFinalIfDue(f)
@@ -323,14 +323,14 @@ func (f *flow) deliver(b []byte) {
 	}
 	f.discard = true
 	if !isTimeout(err) {
-		f.pair.setEnding(ending{reason: f.dstBroke, err: err, silence: f.pair.timeSinceInput()})
+		f.pair.setEnding(ending{reason: f.dstBroke, err: err, silence: f.pair.measureSilences()})
 		f.pair.linger(int32(timeoutTicks(f.pair.relay.grace.afterError)))
 	}
 }
 
-// writeOrTry writes p. If the deadline has passed, it still writes as much as the socket accepts without waiting, as an event loop does.
-// Otherwise a write that begins late on a busy host would fail, although the peer is reading.
-func (c *Conn) writeOrTry(p []byte) (int, error) {
+// writeEvenIfLate writes p. If the deadline has passed, it still writes as much as the socket accepts without waiting, as an event loop
+// does. Otherwise a write that begins late on a busy host would fail, although the peer is reading.
+func (c *Conn) writeEvenIfLate(p []byte) (int, error) {
 	n, err := c.writePolled(p)
 	if !isTimeout(err) {
 		return n, err
@@ -377,7 +377,7 @@ func (layers connLayers) close(complete bool) {
 	}
 }
 
-func (p *portablePair) timeSinceInput() silences {
+func (p *portablePair) measureSilences() silences {
 	now := p.relay.clock.Load()
 	s := silences{client: ticksToDuration(now - p.lastClient.Load())}
 	if clientIsBehind := p.fromUpstream.Load() > p.toClient.Load(); !clientIsBehind {

@@ -5,8 +5,8 @@ import "math"
 // Turning on TCP keepalive probes for an endpoint's socket takes four system calls, about 5 % of the CPU time of a connection without TLS.
 // This file postpones those system calls. [loop.sweep] makes them when it next visits the connection, within about five seconds.
 //
-// Most short connections have ended by then, and in a reconnect storm most logins go first. The first probe is still sent on time, because
-// Linux measures the idle time from the last packet.
+// Most short connections have ended by then, and in a reconnect storm most logins are complete. The first probe is still sent on time,
+// because Linux measures the idle time from the last packet.
 //
 // The postponed settings are stored in the event loop. They are applied at once if the socket leaves that loop, for example in an upgrade.
 
@@ -19,7 +19,7 @@ const minPostponedIdle = 10
 type postponedKeepAlive struct{ idle, interval, count uint16 }
 
 // postponeKeepAlive returns a schedule for one socket, or the zero value if the probes are off or cannot wait. With TCP_USER_TIMEOUT they
-// cannot wait, because they must then detect a dead endpoint even before its CONNACK.
+// must detect a dead endpoint even before its CONNACK, so they cannot wait.
 func (t TCP) postponeKeepAlive() postponedKeepAlive {
 	if t.KeepAlive == 0 || t.UserTimeout > 0 {
 		return postponedKeepAlive{}
@@ -41,11 +41,12 @@ func (p *postponedKeepAlive) take() postponedKeepAlive {
 // start gives a socket the schedule, if there is one. Further calls do nothing.
 func (p *postponedKeepAlive) start(fd int) {
 	if taken := p.take(); taken != (postponedKeepAlive{}) {
-		TCP{}.setSchedule(fd, probeSchedule{idle: int(taken.idle), interval: int(taken.interval), count: int(taken.count)})
+		var withoutUserTimeout TCP
+		withoutUserTimeout.setSchedule(fd, probeSchedule{idle: int(taken.idle), interval: int(taken.interval), count: int(taken.count)})
 	}
 }
 
-// applyPostponedKeepAlive applies the postponed schedule, if any, to the endpoint of a pair that the loop carries.
+// applyPostponedKeepAlive applies the postponed schedule, if any, to the endpoint's socket. l must be relaying p.
 func (l *loop) applyPostponedKeepAlive(p *loopPair) {
 	l.postponedKeepAlives[p.slot].start(int(p.sides[upstream].fd))
 }

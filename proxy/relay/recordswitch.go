@@ -24,13 +24,13 @@ type deferredSwitch struct {
 // maxSwitchAttempts limits the attempts to switch. None can succeed if the endpoint has changed its keys.
 const maxSwitchAttempts = 8
 
-// deferSwitch returns a new observer for the records after the handshake, or nil if the connection has to stay with crypto/tls.
-func (s *secrets) deferSwitch(state tls.ConnectionState, t *tlsObserver) *tlsObserver {
+// deferSwitch returns a new interceptor for the records after the handshake, or nil if the connection has to stay with crypto/tls.
+func (s *secrets) deferSwitch(state tls.ConnectionState, t *tlsInterceptor) *tlsInterceptor {
 	lastSentWithHandshakeKey := record.EndsInHandshake(state.CipherSuite, s.ownHandshake, t.lastSentRecord)
 	if !lastSentWithHandshakeKey {
 		return nil // crypto/tls may already have sent records with the traffic key. Counting from zero would then repeat a nonce.
 	}
-	return &tlsObserver{pendingSwitch: &deferredSwitch{
+	return &tlsInterceptor{pendingSwitch: &deferredSwitch{
 		secrets: record.Secrets{Suite: state.CipherSuite, Read: s.server, Write: s.client},
 	}}
 }
@@ -49,23 +49,23 @@ func (d *deferredSwitch) collect(b []byte, beginsRecord bool) {
 // tryDeferredSwitch returns the record layer that replaces c's tls.Conn, or nil if that is not possible now. After a switch, the tls.Conn
 // must not be used any more, except to read the payload that it has decrypted already.
 func (c *Conn) tryDeferredSwitch() *record.State {
-	t := c.tlsObserver
+	t := c.interceptor
 	if t == nil || t.headerRead > 0 || t.bodyLeft > 0 || t.encryptedRecords == 0 { // inside a record, or before the first
 		return nil
 	}
 	rec, err := record.New(t.pendingSwitch.secrets)
 	if err == nil && rec.ContinueClient(uint64(t.encryptedRecords), t.pendingSwitch.sent, t.pendingSwitch.lastReceivedRecord) {
-		c.tlsObserver = nil
+		c.interceptor = nil
 		return rec
 	}
 	if t.pendingSwitch.attempts++; err != nil || t.pendingSwitch.attempts == maxSwitchAttempts {
-		c.tlsObserver = nil // Give up: the connection stays with crypto/tls.
+		c.interceptor = nil // Give up: the connection stays with crypto/tls.
 	}
 	return nil
 }
 
-// tryReplaceStdTLS replaces the tls.Conn with package record if that is possible now. After that, only the relay may read the connection.
-func (layers connLayers) tryReplaceStdTLS() connLayers {
+// trySwitchToOwnTLS replaces the tls.Conn with package record if that is possible now. After that, only the relay may read the connection.
+func (layers connLayers) trySwitchToOwnTLS() connLayers {
 	if layers.stdTLS == nil {
 		return layers
 	}

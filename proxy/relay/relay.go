@@ -41,7 +41,7 @@ const (
 type Options struct {
 	// Idle is how long the pair may carry nothing; zero means for ever. Its resolution is 100 ms.
 	Idle time.Duration
-	// IdleClient means that only bytes from the client restart the Idle timeout, as MQTT 5.0 section 3.1.2.10 requires of a server.
+	// IdleClient makes only bytes from the client restart the Idle timeout, as MQTT 5.0 section 3.1.2.10 requires of a server.
 	IdleClient bool
 	// Linger limits how long one direction may continue after the other has ended. Zero allows half-close: only Idle applies then.
 	Linger time.Duration
@@ -58,7 +58,7 @@ type Result struct {
 	Err    error // what broke, for ClientReset, UpstreamReset and InternalError
 	// ClientSilence is how long the client had sent nothing when a side ended, or else when the pair was closed. Its resolution is 100 ms.
 	ClientSilence time.Duration
-	// UpstreamSilence is the same for the endpoint. It is 0 if the client had a backlog or was stalled, because backpressure then keeps
+	// UpstreamSilence is the same for the endpoint. It is 0 if the client was not accepting data, because backpressure then keeps
 	// the endpoint's bytes from being read.
 	UpstreamSilence time.Duration
 
@@ -100,9 +100,9 @@ const (
 type Relay struct {
 	options   RelayOptions
 	began     time.Time
-	grace     graceTimes
+	grace     graceTimes     // time limits for closing
 	loops     []*loop        // empty in the portable implementation
-	active    sync.WaitGroup // counts pairs, streams and setups; Run waits for it
+	active    sync.WaitGroup // counts each [Pair], [Stream] and setup; Run waits for it
 	livePairs atomic.Int64
 
 	budget *budget.Budget
@@ -120,7 +120,7 @@ type RelayOptions struct {
 	// Loops is the number of event loops on Linux. Zero selects the portable implementation, which is the only one
 	// elsewhere. GOMAXPROCS should exceed Loops, because a busy loop keeps its Go processor (P) while it waits.
 	Loops int
-	// OnStall is called once for each turn (iteration) of a loop that takes longer than a second, while that turn still lasts.
+	// OnStall is called once for each turn (iteration) of a loop that is found still running after a second or more.
 	OnStall func(loop int, since time.Duration)
 	// Guard recovers the panics of a pair's [Follower] and [Rewriter], and the pair then ends with [InternalError]. If Guard is nil, a panic
 	// ends the process.
@@ -129,6 +129,7 @@ type RelayOptions struct {
 
 // New returns a relay that carries nothing yet.
 func New(o RelayOptions) (*Relay, error) {
+	// began is rounded down, so that ticks coincide with the wake-ups of other packages.
 	r := &Relay{options: o, began: beat.Last(beat.IdleInterval), grace: defaultGraceTimes(), budget: budget.New()}
 	r.serverConfig = newServerConfig()
 	r.clock.Store(r.tickAt(time.Now()))
@@ -161,7 +162,8 @@ func (r *Relay) Run(ctx context.Context) error {
 		select {
 		case <-t.C:
 			if len(r.loops) > 0 {
-				t.Reset(watch.check())
+				untilNextCheck := watch.check() // Loops count their own ticks, so just look for stuck ones.
+				t.Reset(untilNextCheck)
 				continue
 			}
 			now := r.tickAt(time.Now())
@@ -234,7 +236,7 @@ func (r *Relay) Go(c *Conn, f func()) {
 		}()
 		return
 	}
-	c.socket.loop.post(message{conn: c, run: f})
+	c.socket.loop.post(message{conn: c, task: f})
 }
 
 // Add takes ownership of both connections and relays between them. Each is a [*Conn], or a [*TLS] or *tls.Conn over
@@ -343,7 +345,7 @@ func (p *pairState) result(silence silences) Result {
 // timeoutTicks converts a timeout to ticks. It rounds up and adds one, since part of the current tick is over.
 func timeoutTicks(d time.Duration) int64 { return int64((d+tick-1)/tick) + 1 }
 
-// expiryTick returns the tick at which the idle timeout or the linger time ends, or 0 for never. The arguments are ticks too.
+// expiryTick returns the tick at which the idle timeout or the linger time ends, or noDeadline. The arguments are ticks too.
 func (p *pairState) expiryTick(lastClient, lastUpstream, lingerUntil int64) int64 {
 	switch idle := p.options.idleTicks(); {
 	case p.options.onlyClientResetsIdle():
@@ -354,9 +356,9 @@ func (p *pairState) expiryTick(lastClient, lastUpstream, lingerUntil int64) int6
 	return lingerUntil
 }
 
-// earlier returns the earlier of two ticks, where 0 means never.
+// earlier returns the earlier of two deadlines.
 func earlier(a, b int64) int64 {
-	if a == 0 || b != 0 && b < a {
+	if a == noDeadline || b != noDeadline && b < a {
 		return b
 	}
 	return a

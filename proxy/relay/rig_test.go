@@ -150,7 +150,7 @@ func newRelay(t testing.TB, loops int) *Relay {
 	t.Helper()
 	r, err := New(RelayOptions{Loops: loops})
 	must.Succeed(t, err)
-	r.grace = graceTimes{abort: time.Hour, backlog: time.Hour, afterError: time.Hour, stream: time.Hour}
+	r.grace = graceTimes{toClosePair: time.Hour, backlog: time.Hour, afterError: time.Hour, toCloseStream: time.Hour}
 	return r
 }
 

@@ -34,9 +34,9 @@ func (s *secrets) readMasterFrom(session *tls.SessionState) {
 	}
 }
 
-// fallBackToEncodedMaster reads the master secret from the offered session, if neither SessionState.Extra nor the key log had it.
+// decodeMasterIfMissing reads the master secret from the offered session, if neither SessionState.Extra nor the key log had it.
 // Encoding a session takes time, so it is not called for TLS 1.3.
-func (s *secrets) fallBackToEncodedMaster() {
+func (s *secrets) decodeMasterIfMissing() {
 	if s.master == nil && s.offered != nil {
 		s.master = encodedMaster(s.offered)
 	}

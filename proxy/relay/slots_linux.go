@@ -40,7 +40,7 @@ func (l *loop) register(s *socket, watchWrites bool) error {
 	}
 	s.watchWrites = s.watchWrites || watchWrites
 	if err := l.watch(op, s.fd, s.watchWrites, s.slot, s.side); err != nil {
-		s.forget()
+		s.leaveSlot()
 		return os.NewSyscallError("epoll_ctl", err)
 	}
 	return nil
@@ -64,23 +64,25 @@ func (l *loop) reserveSlot(s *socket) {
 	l.generations.renew(s.slot, s.side)
 }
 
-// forget removes s from loop.sockets, and frees its slot if nothing else uses it. It reports whether s is in epoll, and leaves it there.
-func (s *socket) forget() (registered bool) {
-	s.drained = false
+// leaveSlot removes s from loop.sockets, and frees its slot if nothing else uses it. It reports whether s is in epoll. The caller may reuse
+// or remove that registration.
+func (s *socket) leaveSlot() (registered bool) {
+	s.knownEmpty = false // No more events will update it.
 	if s.slot == noSlot {
 		return false
 	}
 	l := s.loop
 	delete(l.sockets, slotSide{s.slot, s.side})
-	if l.pairs[s.slot] == nil && l.sockets[slotSide{s.slot, 1 - s.side}] == nil {
+	otherSide := 1 - s.side
+	if l.pairs[s.slot] == nil && l.sockets[slotSide{s.slot, otherSide}] == nil {
 		l.free = append(l.free, s.slot)
 	}
 	s.slot = noSlot
 	return true
 }
 
-// inheritSlot gives a new pair the slot of its sockets, unless a third socket shares that slot. It reports which sockets can keep their
-// epoll registration unchanged. A socket that may have unread bytes or an EOF cannot: it needs epoll_ctl, so that epoll reports them again.
+// inheritSlot gives a new pair the slot of its sockets if it can. Otherwise the pair gets a new slot later. It reports which sockets need
+// no epoll_ctl. The others need it so that epoll reports their unread input again, or stops reporting that they are writable.
 func (l *loop) inheritSlot(p *loopPair, sockets [2]*socket) (epollUnchanged [2]bool) {
 	first := sockets[client]
 	if first.slot == noSlot {
@@ -93,8 +95,8 @@ func (l *loop) inheritSlot(p *loopPair, sockets [2]*socket) (epollUnchanged [2]b
 		switch l.sockets[slotSide{first.slot, int32(i)}] {
 		case nil:
 		case s:
-			epollUnchanged[i] = s.drained && !s.watchWrites
-		default: // The coroutine has another socket open.
+			epollUnchanged[i] = s.knownEmpty && !s.watchWrites
+		default: // Another dialled socket occupies this side.
 			return [2]bool{}
 		}
 	}

@@ -12,28 +12,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// socket is the non-blocking TCP socket of a [Conn] during its setup, which runs as a [coroutine] of an event loop. Reads and writes are
-// tried at once. If they would block, the coroutine yields until epoll reports the socket.
+// socket is the non-blocking TCP socket of an [Acceptor], or of a [Conn] during its setup. Both run as a [coroutine] of an event loop.
+// If a read or write would block, the coroutine yields until epoll reports the socket.
 type socket struct {
-	fd            int // -1 if closed or given to a pair
-	loop          *loop
-	coroutine     *coroutine // nil before and after the setup
-	slot          int32      // the index in loop.pairs that its epoll events carry; noSlot until the first wait
-	side          int32      // client or upstream
-	ready         uint32     // events that have come and that no wait has consumed
-	awaitedEvents uint32     // 0 while the coroutine waits for none
-	watchWrites   bool       // the loop also gets an event when the socket becomes writable
-	drained       bool       // the socket is newly dialled or a read emptied it, and no input was reported since
-	ackPending    bool       // bytes were read, and no write has carried their ACK yet
-	mustDrain     bool       // read until EAGAIN, because a short read may stop before urgent data or EOF
-	failed        bool       // the kernel reported an error
-	peerEnded     bool       // the kernel reported that the peer has closed or reset the connection
-	aborted       bool       // Conn.Abort was called
-	batch         int        // of a listening socket: accepts since its coroutine last yielded
+	fd             int // -1 if closed or given to a [Pair]
+	loop           *loop
+	coroutine      *coroutine // nil before and after the setup
+	slot           int32      // the index in loop.pairs that its epoll events carry; noSlot until the first wait
+	side           int32      // the constant client or upstream
+	ready          uint32     // events that have come and that no wait has consumed
+	awaitedEvents  uint32     // 0 while the coroutine waits for none
+	watchWrites    bool       // the loop also gets an event when the socket becomes writable
+	knownEmpty     bool       // newly dialled or emptied by a read, and no input was reported since
+	ackPending     bool       // bytes were read, and no write has carried their ACK yet
+	mustDrain      bool       // read until EAGAIN, because a short read may stop before urgent data or EOF
+	failed         bool       // the kernel reported an error
+	peerEnded      bool       // the kernel reported that the peer has closed or reset the connection
+	aborted        bool       // Conn.Abort was called
+	acceptAttempts int        // for an Acceptor: in the current batch
 
-	readDeadline, writeDeadline int64 // in ticks (100 ms); 0 means never
+	readDeadline, writeDeadline int64 // in ticks (100 ms), or noDeadline
 	peer                        netip.AddrPort
-	bound                       *netip.AddrPort    // the local address, if the listening socket determines it
+	fixedLocal                  *netip.AddrPort    // the local address, if the listener has only one
 	postponedKeepAlive          postponedKeepAlive // applied some seconds after dialling, to save system calls
 
 	acceptor         *Acceptor         // nil if it was dialled
@@ -59,7 +59,7 @@ func (s *socket) wait(want uint32, deadline int64) error {
 	s.awaitedEvents = want
 	defer func() { s.awaitedEvents = 0 }()
 	if s.ready&want == 0 {
-		defer s.coroutine.addWaitSince(s, time.Now())
+		defer s.coroutine.recordWaitTime(s, time.Now())
 	}
 	for s.ready&want == 0 {
 		err := s.coroutine.wait(deadline)
@@ -97,7 +97,7 @@ func (s *socket) handle(events uint32) {
 		s.peerEnded = true
 		events |= toRead | toWrite
 	}
-	s.drained = s.drained && events&(toRead|unix.EPOLLPRI) == 0
+	s.knownEmpty = s.knownEmpty && events&(toRead|unix.EPOLLPRI) == 0
 	s.ready |= events & (toRead | toWrite)
 	if events&s.awaitedEvents != 0 {
 		s.coroutine.makeRunnable()
@@ -109,7 +109,7 @@ func (s *socket) read(p []byte) (int, error) {
 		if s.fd < 0 || s.coroutine.aborted {
 			return 0, net.ErrClosed
 		}
-		if s.drained && s.coroutine.abortOrTimeout(s.readDeadline) == nil { // After the deadline, a read still returns what has just arrived.
+		if s.knownEmpty && s.coroutine.abortOrTimeout(s.readDeadline) == nil { // After the deadline, a read still returns what has just arrived.
 			s.acknowledge()
 			if err := s.wait(toRead, s.readDeadline); err != nil {
 				return 0, err
@@ -117,8 +117,8 @@ func (s *socket) read(p []byte) (int, error) {
 		}
 		n, err := rawRead(s.fd, p)
 		shortRead := 0 < n && n < len(p)
-		s.drained = err == unix.EAGAIN || (shortRead && !s.mustDrain)
-		if s.drained {
+		s.knownEmpty = err == unix.EAGAIN || (shortRead && !s.mustDrain)
+		if s.knownEmpty {
 			s.ready &^= toRead
 		}
 		switch {
@@ -133,7 +133,7 @@ func (s *socket) read(p []byte) (int, error) {
 			return 0, io.EOF
 		default:
 			isClient := s == &s.coroutine.conn.socket
-			if isClient && !s.coroutine.discarding && !s.coroutine.chargeReceived(n) {
+			if isClient && !s.coroutine.discarding && !s.coroutine.chargeMemoryFor(n) {
 				return 0, budget.ErrUsedUp
 			}
 			s.ackPending = true
@@ -194,7 +194,7 @@ func (s *socket) close() error {
 	if s.fd < 0 {
 		return net.ErrClosed
 	}
-	s.forget()
+	s.leaveSlot()
 	rawClose(s.fd)
 	s.fd = -1
 	return nil
@@ -211,18 +211,18 @@ func (s *socket) closeWrite() error {
 	return os.NewSyscallError("shutdown", unix.Shutdown(s.fd, unix.SHUT_WR))
 }
 
-// deadlineTick rounds t up to a tick. The zero time gives 0, which means no deadline.
+// deadlineTick rounds t up to a tick. The zero time gives noDeadline.
 func (s *socket) deadlineTick(t time.Time) int64 {
 	if t.IsZero() {
-		return 0
+		return noDeadline
 	}
 	return max(int64((t.Sub(s.loop.relay.began)+tick-1)/tick), 1)
 }
 
 // local returns the address that the peer dialled.
 func (s *socket) local() netip.AddrPort {
-	if s.bound != nil {
-		return *s.bound
+	if s.fixedLocal != nil {
+		return *s.fixedLocal
 	}
 	return rawLocal(s.fd)
 }
@@ -263,7 +263,7 @@ func (s *socket) dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
 		return nil, dialError(to, o, os.NewSyscallError("socket", err))
 	}
 	c := &Conn{socket: socket{
-		fd: fd, slot: noSlot, loop: s.loop, coroutine: s.coroutine, peer: to, writeDeadline: s.deadlineTick(o.Deadline), drained: true,
+		fd: fd, slot: noSlot, loop: s.loop, coroutine: s.coroutine, peer: to, writeDeadline: s.deadlineTick(o.Deadline), knownEmpty: true,
 	}}
 	if err := c.socket.connect(o); err != nil {
 		c.Close()
@@ -321,7 +321,7 @@ func (s *socket) connect(o DialOptions) error {
 func (s *socket) waitConnected(watch DialWatch) error {
 	for began := time.Now(); watch != nil; {
 		next := max(s.deadlineTick(time.Now()), s.loop.now+1)
-		if s.writeDeadline != 0 && next >= s.writeDeadline {
+		if s.writeDeadline != noDeadline && next >= s.writeDeadline {
 			break
 		}
 		if err := s.wait(toWrite, next); err != os.ErrDeadlineExceeded {
@@ -337,7 +337,7 @@ func (s *socket) waitConnected(watch DialWatch) error {
 	return s.wait(toWrite, s.writeDeadline)
 }
 
-// beginLongWork must precede a slow computation. This thread may be the one that polls for all loops, so another takes over.
+// beginLongWork must precede a slow computation. This thread may be running Go's netpoller for all loops, so another takes that over.
 func (s *socket) beginLongWork() {
 	if s.coroutine != nil {
 		s.loop.poller.handOffNetpoller()

@@ -13,13 +13,13 @@ import (
 // costs two descriptors, so connections do not keep one. One direction of a connection borrows a pipe after several reads have filled the
 // buffer, and returns it when nothing is left to read.
 const (
-	spliceAfter  = 4       // splicing begins after this many consecutive reads of maxRead bytes
-	minSplice    = maxRead // the fewest bytes that are worth splicing; the [Follower] must be able to skip them
-	pipeSize     = 1 << 20 // bytes, if the host allows it
-	maxIdlePipes = 4       // kept by a loop for reuse
+	largestReadsBeforeSplice = 4       // consecutive reads of maxRead bytes
+	minSplice                = maxRead // the fewest bytes that are worth splicing; the [Follower] must be able to skip them
+	pipeSize                 = 1 << 20 // bytes, if the host allows it
+	maxIdlePipes             = 4       // kept by a loop for reuse
 
-	// side.fullReads first counts the reads that double the read size up to maxRead.
-	spliceThreshold = maxDoublings + spliceAfter
+	// spliceThreshold is the value of side.fullReads at which splicing begins. It includes the reads that grow to maxRead.
+	spliceThreshold = maxDoublings + largestReadsBeforeSplice
 )
 
 type pipe struct {
@@ -69,13 +69,14 @@ func (p *pipe) close() {
 // prepareSplice reports whether to splice the next bytes of side i. It borrows or returns the pipe accordingly.
 func (p *loopPair) prepareSplice(i int) bool {
 	src, dst := &p.sides[i], &p.sides[1-i]
-	if dst.backlog != nil && dst.backlog.pipe != nil {
+	if dst.backlog != nil && dst.backlog.pipe != nil { // splicing already
 		if p.skippable(i) >= minSplice {
 			return true
 		}
+		// The follower needs to see some bytes. Keep fullReads, so that splicing can resume right after them.
 		fullReads := src.fullReads
 		p.endSpliceFrom(i)
-		src.fullReads = fullReads // undoes endSpliceFrom's reset, because the bulk transfer goes on
+		src.fullReads = fullReads
 		return false
 	}
 	if src.tls != nil || dst.tls != nil || src.fullReads < spliceThreshold ||
@@ -95,7 +96,7 @@ func (p *loopPair) skippable(i int) (n int) {
 	switch {
 	case p.forwardingEnded, p.rewriting() != nil:
 		return 0
-	case p.follow == nil || p.unfollowed[i]:
+	case p.follow == nil || p.followerGaveUp[i]:
 		return math.MaxInt
 	case i == client:
 		p.withRecover(func() { n = p.follow.ClientSkippable() })
@@ -125,9 +126,9 @@ func (p *loopPair) splice(i int) (n int, ok bool) {
 		return 0, false
 	}
 	dst.backlog.pipe.n = n
-	dst.backlog.uncountedPayload += uint64(n)
+	dst.backlog.notCountedAsSent += uint64(n)
 	p.reportSkipped(i, n)
-	p.countReceived(i, uint64(n))
+	p.noteReceived(i, uint64(n))
 	p.drainPipe(dst)
 	return n, true
 }
@@ -154,7 +155,7 @@ func (p *loopPair) drainPipe(s *side) {
 			return
 		}
 		pipe.n -= n
-		p.countBacklogSentExcept(s, pipe.n)
+		p.countBacklogProgress(s, pipe.n)
 	}
 }
 

@@ -1,10 +1,11 @@
 package relay
 
-// A [Pair] copies bytes between a client and its endpoint. To give a connected client another endpoint, a live move must read and write
-// both sockets itself. So it splits the pair into two [Stream] values, and later joins two streams into a pair again. This works only in
-// event loops.
+// A [Pair] copies bytes between a client and its endpoint (upstream). To give a connected client another endpoint, a live move must read
+// and write both sockets itself. So it splits the pair into two [Stream] values, and later joins two streams into a pair again. This works
+// only in event loops.
 
-// CanSplit reports whether [Detached.Split] may be called. It is false if the pair is ending, or if its [Follower] cannot parse it.
+// CanSplit reports whether [Detached.Split] may be called. It is false if the pair has a reason to end, or if its [Follower] has lost
+// the packet boundaries.
 func (d *Detached) CanSplit() bool {
 	return d.Saved.Reason == "" && !d.Saved.Client.Unfollowed && !d.Saved.Upstream.Unfollowed
 }
@@ -18,11 +19,11 @@ func (d *Detached) Split(g Group, beginClient, beginUpstream func(Stream) Handle
 	d.pair.split(g, [...]func(Stream) Handler{beginClient, beginUpstream})
 	s.ToClient += s.Client.Uncounted
 	s.ToUpstream += s.Upstream.Uncounted
-	s.Client, s.Upstream = SavedSide{Silence: s.Client.Silence}, SavedSide{}
+	s.Client, s.Upstream = SavedSide{Silence: s.Client.Silence}, SavedSide{} // The client's idle time continues.
 	return s
 }
 
-// Join makes a pair of two streams of one group. Call it from the group's Turn function. s has the byte counts and timeouts of the pair, as
+// Join makes a pair of two streams of one group. Call it from [GroupOptions].Turn. s has the byte counts and timeouts of the pair, as
 // [Detached.Split] returns them; o and done are as for [Relay.Adopt]. The handlers of the streams get Ended with [ErrReleased].
 //
 // If a stream is ending, or crypto/tls still handles its records, Join returns nil and changes nothing.

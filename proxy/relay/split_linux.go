@@ -14,12 +14,12 @@ func (p *loopPair) split(into Group, begin [2]func(Stream) Handler) {
 		var unsent []byte
 		if b := side.backlog; b != nil {
 			unsent = b.pending
-			if c := p.options.counters; c != nil && i == client {
-				c.ToClient.Add(b.uncountedPayload) // Streams count no bytes, and Counters have no ToUpstream.
+			if c := p.options.counters; c != nil && i == client { // Only the client's side has such a counter.
+				c.ToClient.Add(b.notCountedAsSent) // The stream will not count them.
 			}
 		}
 		r.active.Add(1)
-		g.Do(func() { s.startWithUnsent(unsent, begin[i]) }) // The relay cannot have ended, because it waits for the pair.
+		g.Do(func() { s.startWithUnsent(unsent, begin[i]) }) // Do cannot fail: the relay still waits for p.
 	}
 	p.owner().countPairs(-1)
 	r.active.Done()

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A peer is stalled if bytes are queued for it, but it neither accepts them nor sends anything. This file detects that with TCP_INFO.
+// This file uses TCP_INFO to detect stalled peers; see [stallOf].
 
 // minStalledTries is how many retransmissions or zero-window probes it takes before a peer counts as stalled. Without this minimum, a peer
 // that has long been idle would seem stalled between each packet and its acknowledgement.

@@ -23,7 +23,7 @@ type loopStream struct {
 	wire         queue    // what goes to the socket next
 	err          error    // why the stream ends; nil while it does not
 	lastReceived int64    // in ticks (100 ms)
-	closeBy      int64    // tick at which the stream is closed at the latest; 0 for never
+	finishBy     int64    // tick at which the stream is closed at the latest; 0 for never
 	fd           int32
 	slot         int32
 	charged      int32 // bytes charged to the memory budget for plain and wire
@@ -36,21 +36,21 @@ type loopStream struct {
 	dirty           bool // in loopGroup.dirty
 	socketFull      bool // the socket did not accept everything; an event comes when it does
 	peerEnded       bool
-	closeCalled     bool // or Abort: nothing more is received
+	closeCalled     bool // Close or Abort was called: nothing more is received
 	broken          bool // a write failed: the rest is dropped
 	closeNotifySent bool
 	finSent         bool
-	mustClose       bool // close the socket at the end of the turn
-	detached        bool // it is being handed over or joined: nothing is read or written
+	mustFinish      bool // close the socket at the end of the turn
+	detached        bool // its socket is passing to another process or a pair: no reads or writes
 	finished        bool // the socket is closed, and Ended was called
 }
 
-// start adds s to the loop. registered says that the loop's epoll instance already watches the socket.
-func (s *loopStream) start(newHandler func(Stream) Handler, unread leftOver, registered bool) {
+// start adds s to the loop. unread is earlier input, partly decrypted. inEpoll says that the loop already watches the socket.
+func (s *loopStream) start(newHandler func(Stream) Handler, unread leftOver, inEpoll bool) {
 	l := s.group.loop
 	set := &l.streams
 	s.group.streamCount++
-	s.group.register() // The group may have been released since the stream was given to it.
+	s.group.register() // The loop may have dropped its [Group] after Release.
 	if n := len(set.free); n > 0 {
 		s.slot = set.free[n-1]
 		set.free = set.free[:n-1]
@@ -65,12 +65,12 @@ func (s *loopStream) start(newHandler func(Stream) Handler, unread leftOver, reg
 	s.lastReceived = l.now
 	s.handler = newHandler(s)
 	op := unix.EPOLL_CTL_ADD
-	if registered {
+	if inEpoll {
 		op = unix.EPOLL_CTL_MOD
 	}
-	l.generations.renew(s.slot, streamEvent)
-	if err := l.watch(op, int(s.fd), withWriteEvents, s.slot, streamEvent); err != nil {
-		s.closeSoon(os.NewSyscallError("epoll_ctl", err))
+	l.generations.renew(s.slot, streamKind)
+	if err := l.watch(op, int(s.fd), withWriteEvents, s.slot, streamKind); err != nil {
+		s.finishThisTurn(os.NewSyscallError("epoll_ctl", err))
 		return
 	}
 	s.readable = true // bytes may have come before the loop watched the socket
@@ -99,7 +99,7 @@ func (s *loopStream) Close() {
 	}
 	s.closeCalled = true
 	s.beginEnding(net.ErrClosed)
-	s.endWithin(s.group.loop.relay.grace.stream)
+	s.finishWithin(s.group.loop.relay.grace.toCloseStream)
 	s.readLater() // to see the peer's EOF, also while paused
 }
 
@@ -110,7 +110,7 @@ func (s *loopStream) Abort() {
 	}
 	s.closeCalled, s.broken = true, true
 	s.dropOutput()
-	s.closeSoon(net.ErrClosed)
+	s.finishThisTurn(net.ErrClosed)
 }
 
 // readLater continues reading in the next turn, or later in this one.
@@ -124,8 +124,8 @@ func (s *loopStream) readLater() {
 // pump reads from the socket and calls the handler, for at most maxBytesPerTurn bytes.
 func (s *loopStream) pump() {
 	l := s.group.loop
-	for share := maxBytesPerTurn; s.mayRead(); {
-		if share <= 0 {
+	for bytesLeft := maxBytesPerTurn; s.mayRead(); {
+		if bytesLeft <= 0 {
 			s.readLater()
 			return
 		}
@@ -138,13 +138,13 @@ func (s *loopStream) pump() {
 			s.readable = false
 			return
 		case err != nil:
-			s.closeSoon(os.NewSyscallError("read", err))
+			s.finishThisTurn(os.NewSyscallError("read", err))
 			return
 		case n == 0:
 			s.handleInput(nil, io.EOF)
 			return
 		}
-		share -= n
+		bytesLeft -= n
 		l.loadSample.countStream(n)
 		if n < size && !s.mustDrain {
 			s.readable = false // A short read has emptied the socket.
@@ -157,7 +157,7 @@ func (s *loopStream) pump() {
 }
 
 func (s *loopStream) mayRead() bool {
-	return s.readable && !s.peerEnded && !s.mustClose && !s.finished && !s.detached && (!s.paused || s.closeCalled)
+	return s.readable && !s.peerEnded && !s.mustFinish && !s.finished && !s.detached && (!s.paused || s.closeCalled)
 }
 
 // handleInput gives the handler the payload in b, which was read from the socket. readErr is the error or io.EOF that follows b, or nil.
@@ -178,9 +178,9 @@ func (s *loopStream) handleInput(b []byte, readErr error) {
 	case errors.Is(readErr, io.EOF):
 		s.peerEnded = true
 		s.beginEnding(io.EOF)
-		s.endWithin(s.group.loop.relay.grace.stream)
+		s.finishWithin(s.group.loop.relay.grace.toCloseStream)
 	default:
-		s.closeSoon(readErr)
+		s.finishThisTurn(readErr)
 	}
 }
 
@@ -212,7 +212,7 @@ func (s *loopStream) decryptStdAndReceive(b []byte, readErr error) error {
 		switch {
 		case err == errNoData:
 			t.transport.unread = nil // it is a slice of the loop's buffer
-			t.tryReplaceStdTLS()
+			t.trySwitchToOwnTLS()
 			return nil
 		case err != nil:
 			return truncationAsEOF(err)
@@ -229,7 +229,7 @@ func (s *loopStream) receive(b []byte) {
 	s.handler.Receive(b)
 }
 
-// beginEnding stores why the stream ends, unless that is known already.
+// beginEnding stores the first reason why the stream ends, and schedules flushAndContinueClose, which leads to finish.
 func (s *loopStream) beginEnding(err error) {
 	if s.err == nil {
 		s.err = err
@@ -237,20 +237,18 @@ func (s *loopStream) beginEnding(err error) {
 	s.scheduleFlush()
 }
 
-// closeSoon closes the stream at the end of this turn.
-func (s *loopStream) closeSoon(err error) {
-	s.mustClose = true
+func (s *loopStream) finishThisTurn(err error) {
+	s.mustFinish = true
 	s.beginEnding(err)
 }
 
-// endWithin closes the stream after d at the latest.
-func (s *loopStream) endWithin(d time.Duration) {
+func (s *loopStream) finishWithin(d time.Duration) {
 	until := s.group.loop.now + timeoutTicks(d)
-	if s.closeBy == 0 {
+	if s.finishBy == 0 {
 		s.group.ending = append(s.group.ending, s)
-		s.closeBy = until
+		s.finishBy = until
 	}
-	s.closeBy = min(s.closeBy, until)
+	s.finishBy = min(s.finishBy, until)
 }
 
 // flushAndContinueClose sends what is queued. An ending stream then takes its next step: close_notify, FIN, or closing the socket.
@@ -264,7 +262,7 @@ func (s *loopStream) flushAndContinueClose() {
 	}
 	wantsInput := !s.peerEnded && !s.closeCalled && !s.paused
 	switch {
-	case s.mustClose, s.broken && !wantsInput:
+	case s.mustFinish, s.broken && !wantsInput:
 		s.finish()
 		return
 	case s.broken: // keep receiving what the peer sent before
@@ -294,7 +292,7 @@ func (s *loopStream) finish() {
 	s.finished = true
 	g.streamCount--
 	s.dropOutput()
-	rawClose(int(s.fd)) // This removes it from epoll, unless a duplicate descriptor is open; see [generations].
+	rawClose(int(s.fd)) // This removes it from epoll, unless a duplicate descriptor is open.
 	l.streams.bySlot[s.slot] = nil
 	l.streams.free = append(l.streams.free, s.slot)
 	if s.tls != nil {

@@ -61,7 +61,7 @@ type portableGroup struct {
 	working  bool       // readInbox is running
 	ended    bool
 	streams  int
-	released bool
+	released bool // Release was called
 	workers  sync.WaitGroup
 }
 
@@ -71,7 +71,8 @@ func (r *Relay) newPortableGroup(o GroupOptions) Group {
 	return g
 }
 
-// runEvent runs f and then GroupOptions.Turn under the group's lock. The writing goroutines need that lock, so they send only afterwards.
+// runEvent runs f under the group's lock, and then the Turn callback, which follows each batch of events. The writing goroutines need that
+// lock, so they send only afterwards.
 func (g *portableGroup) runEvent(f func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -169,19 +170,19 @@ type portableStream struct {
 	layers  connLayers // conn, unwrapped
 	changed sync.Cond  // signals changes of the fields below
 
-	out      []byte
-	sending  int   // bytes of the current write
-	err      error // why the stream ends; nil while it does not
-	paused   bool
-	closed   bool // Close or Abort was called: nothing more is received
-	broken   bool // nothing more is sent
-	shut     bool // close_notify and FIN are being sent, or have been
-	finished bool
+	out         []byte
+	sending     int   // bytes of the current write
+	err         error // why the stream ends; nil while it does not
+	paused      bool
+	closeCalled bool // Close or Abort was called: nothing more is received
+	cannotSend  bool // after an error or Abort
+	halfClosed  bool // close_notify and FIN are being sent, or have been
+	finished    bool // Handler.Ended was called
 }
 
 // Write implements Stream.
 func (s *portableStream) Write(b []byte) {
-	if s.closed || s.broken || s.shut || s.finished {
+	if s.closeCalled || s.cannotSend || s.halfClosed || s.finished {
 		return
 	}
 	s.out = append(s.out, b...)
@@ -202,9 +203,9 @@ func (s *portableStream) Close() {
 	if s.finished {
 		return
 	}
-	s.closed = true
+	s.closeCalled = true
 	s.beginEnding(net.ErrClosed)
-	s.layers.conn.SetDeadline(time.Now().Add(s.group.relay.grace.stream))
+	s.layers.conn.SetDeadline(time.Now().Add(s.group.relay.grace.toCloseStream))
 }
 
 // Abort implements Stream.
@@ -212,7 +213,7 @@ func (s *portableStream) Abort() {
 	if s.finished {
 		return
 	}
-	s.closed = true
+	s.closeCalled = true
 	s.markBroken(net.ErrClosed)
 	s.layers.conn.Close()
 }
@@ -225,7 +226,7 @@ func (s *portableStream) beginEnding(err error) {
 }
 
 func (s *portableStream) markBroken(err error) {
-	s.broken, s.out = true, nil
+	s.cannotSend, s.out = true, nil
 	s.beginEnding(err)
 }
 
@@ -263,11 +264,11 @@ func (s *portableStream) received(b []byte, readErr error) (readOn bool) {
 	for s.paused && s.err == nil {
 		s.changed.Wait()
 	}
-	if len(b) > 0 && !s.closed && !s.paused {
+	if len(b) > 0 && !s.closeCalled && !s.paused {
 		s.handler.Receive(b)
 		g.endTurn()
 	}
-	if readErr == nil && s.paused && s.broken {
+	if readErr == nil && s.paused && s.cannotSend {
 		readErr = s.err // A paused stream has failed, so drop its remaining input.
 	}
 	switch readErr = truncationAsEOF(readErr); {
@@ -275,7 +276,7 @@ func (s *portableStream) received(b []byte, readErr error) (readOn bool) {
 		return true
 	case errors.Is(readErr, io.EOF):
 		s.beginEnding(io.EOF)
-		s.layers.conn.SetWriteDeadline(time.Now().Add(s.group.relay.grace.stream))
+		s.layers.conn.SetWriteDeadline(time.Now().Add(s.group.relay.grace.toCloseStream))
 	default:
 		s.markBroken(readErr)
 		s.layers.conn.Close()
@@ -303,7 +304,7 @@ func (s *portableStream) write() {
 		s.sending = 0
 		if err != nil {
 			s.markBroken(err)
-			s.layers.conn.SetReadDeadline(time.Now().Add(s.group.relay.grace.afterError))
+			s.layers.conn.SetReadDeadline(time.Now().Add(s.group.relay.grace.afterError)) // Earlier input may still be read.
 			return
 		}
 		if len(s.out) == 0 && s.err == nil {
@@ -311,10 +312,10 @@ func (s *portableStream) write() {
 			g.endTurn()
 		}
 	}
-	if s.broken {
+	if s.cannotSend {
 		return
 	}
-	s.shut = true
+	s.halfClosed = true
 	g.mu.Unlock()
 	s.layers.closeWrite()
 	g.mu.Lock()

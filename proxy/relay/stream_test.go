@@ -182,13 +182,13 @@ func TestAPeerThatChangesItsKeysGetsItsAnswers(t *testing.T) {
 		own, err := NewConn(raw, nil)
 		must.Succeed(t, err)
 		var keys secrets
-		own.tlsObserver = &tlsObserver{}
+		own.interceptor = &tlsInterceptor{}
 		client := tls.Client(own, &tls.Config{InsecureSkipVerify: true, KeyLogWriter: &keys})
 		shaken := make(chan error, 1)
 		go func() { shaken <- client.Handshake() }()
 		secure := v.handshake(t, g.relay, near)
 		must.Succeed(t, <-shaken)
-		own.tlsObserver = nil
+		own.interceptor = nil
 		rec, err := record.New(record.Secrets{Suite: client.ConnectionState().CipherSuite, Read: keys.server, Write: keys.client})
 		must.Succeed(t, err)
 		h := echo()

@@ -172,7 +172,7 @@ func (s *loopStream) writeFailed(err error) {
 	s.broken = true
 	s.dropOutput()
 	s.beginEnding(err)
-	s.endWithin(s.group.loop.relay.grace.afterError)
+	s.finishWithin(s.group.loop.relay.grace.afterError)
 }
 
 func (s *loopStream) dropOutput() {

@@ -70,7 +70,7 @@ func (l *loop) releaseBuffers(p *loopPair) {
 // throttle throttles side i, and returns how many bytes to read from it. 0 means to wait for the next epoll event of either socket.
 func (p *loopPair) throttle(i int) int {
 	src, dst := &p.sides[i], &p.sides[1-i]
-	if dst.backlog != nil && dst.backlog.pipe != nil {
+	if dst.backlog != nil && dst.backlog.pipe != nil { // Throttled reads are not spliced.
 		p.endSpliceFrom(i)
 	}
 	if !src.throttled {
@@ -103,14 +103,14 @@ func (p *loopPair) peekWholeRecords(s *side) int {
 		p.sideFailed(int(p.indexOf(s)), os.NewSyscallError("read", err))
 		return 0
 	}
-	if size := record.Whole(in[:n], throttledRead); size > 0 {
-		return size
+	if wholeRecordsLen := record.Whole(in[:n], throttledRead); wholeRecordsLen > 0 {
+		return wholeRecordsLen
 	}
-	// Read a partial record if its rest may never come.
+	// Read a partial record if waiting could last forever. For example, the peer cannot send the rest into a closed window.
 	atEOF, oversized := n == 0, n == len(in)
 	endOrUrgentDataAhead := s.mustDrain
 	if err != unix.EAGAIN && (atEOF || oversized || endOrUrgentDataAhead || !receiveWindowOpen(int(s.fd))) {
-		return max(n, 1)
+		return max(n, 1) // EOF needs a read too.
 	}
 	s.readable = false
 	return 0
@@ -131,7 +131,8 @@ func (p *loopPair) unthrottle(i int) {
 	if src := &p.sides[i]; src.throttled {
 		src.throttled = false
 		rawSetInt(int(p.sides[1-i].fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, 0) // the host's default
-		rawSetInt(int(src.fd), unix.SOL_SOCKET, unix.SO_BUF_LOCK, 0)
+		const unlocked = 0
+		rawSetInt(int(src.fd), unix.SOL_SOCKET, unix.SO_BUF_LOCK, unlocked)
 	}
 }
 

@@ -27,7 +27,7 @@ func leave(t *testing.T, r *Relay, free int64) {
 
 func inFirstLoop(r *Relay, f func()) {
 	done := make(chan struct{})
-	r.loops[0].post(message{group: new(loopGroup), run: func() { f(); close(done) }})
+	r.loops[0].post(message{group: new(loopGroup), task: func() { f(); close(done) }})
 	<-done
 }
 

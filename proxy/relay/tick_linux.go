@@ -11,13 +11,13 @@ import (
 const (
 	// sweepTicks is how many ticks [loop.sweep] takes to visit all pairs.
 	sweepTicks = int(5 * time.Second / tick)
-	// maxCatchUpTicks limits how many skipped ticks the sweep catches up on. Only an empty loop skips so many.
+	// maxCatchUpTicks limits how many skipped ticks the sweep catches up on. A loop without connections can skip many more.
 	maxCatchUpTicks = 2 * idleWakeTicks
 )
 
 // wakeTime returns when the loop needs a turn even without an event, or the zero time if it never does.
 func (l *loop) wakeTime() time.Time {
-	// Each tick publishes the loop's load and memory charges to other goroutines. Ticks must not stop while those values are stale.
+	// Each tick publishes the loop's load, and returns unused memory to the budget. Ticks must continue until both have reached 0.
 	upToDate := l.load.Load() == 0 && l.backlogMemory.Settled()
 	if l.isEmpty() && upToDate {
 		return time.Time{}
@@ -26,22 +26,23 @@ func (l *loop) wakeTime() time.Time {
 }
 
 func (l *loop) isEmpty() bool {
-	return len(l.pairs) == len(l.free) && l.setups.Load() == 0 && len(l.idleCoroutines) == 0 && len(l.streams.groups) == 0
+	allSlotsFree := len(l.pairs) == len(l.free)
+	return allSlotsFree && l.setups.Load() == 0 && len(l.idleCoroutines) == 0 && len(l.streams.groups) == 0
 }
 
 // nextDue returns the next tick at which something must be done. The sweep can wait for the next multiple of idleWakeTicks.
 func (l *loop) nextDue() int64 {
-	setupsNeedTicks := len(l.handshakes) > 0
-	if setupsNeedTicks || l.load.Load() >= spareLoad || l.backlogMemory.Scarce() ||
+	handshakesQueued := len(l.handshakes) > 0
+	if handshakesQueued || l.load.Load() >= spareLoad || l.backlogMemory.Scarce() ||
 		slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
 		return l.now + 1
 	}
 	untilIdleWake := idleWakeTicks - l.now%idleWakeTicks
-	pairTimeout, setupTimeout := l.wheel.next(untilIdleWake), l.coroutineWheel.next(untilIdleWake) // noDeadline if none is that near
-	return earlier(l.now+untilIdleWake, earlier(pairTimeout, setupTimeout))
+	pairTick, coroutineTick := l.wheel.next(untilIdleWake), l.coroutineWheel.next(untilIdleWake) // noDeadline if none is that near
+	return earlier(l.now+untilIdleWake, earlier(pairTick, coroutineTick))
 }
 
-// beginTick starts the work of the current tick, and of any ticks that were skipped.
+// beginTick starts the work of the current tick, and of any skipped ticks. continueTick does the rest, a part in each turn.
 func (l *loop) beginTick() {
 	elapsedTicks := l.now - l.lastTick
 	l.wheelBehind = true
@@ -50,8 +51,8 @@ func (l *loop) beginTick() {
 	l.backlogMemory.Settle()
 	l.tickGroups(elapsedTicks)
 	l.stopUnusedCoroutines()
-	// The load is the busy share of the time, in thousandths. A high load moves pairs to other loops, where they stay. Setting up
-	// connections is no reason for that, because it has a lower priority and is soon over, so its time is left out.
+	// The load is the busy share of the time, in thousandths. It excludes the setup of new connections, which is soon over, and so
+	// should not move pairs to other loops.
 	l.load.Store(int32(max(l.busy-l.setupTime, 0) * 1000 / (time.Duration(elapsedTicks) * tick)))
 	l.totalBusy.Add(int64(l.busy))
 	l.busy, l.setupTime, l.lastTick = 0, 0, l.now
@@ -65,7 +66,7 @@ func slotsToSweep(n int, elapsedTicks int64) int {
 	return min((n/sweepTicks+1)*int(min(elapsedTicks, maxCatchUpTicks)), n)
 }
 
-func (l *loop) tickContinues() bool { return l.wheelBehind || len(l.overdue) > 0 || l.sweepLeft > 0 }
+func (l *loop) hasTickWork() bool { return l.wheelBehind || len(l.overdue) > 0 || l.sweepLeft > 0 }
 
 func (l *loop) continueTick() {
 	if l.wheelBehind {
@@ -104,7 +105,7 @@ func (p *loopPair) endIfDue() {
 	}
 }
 
-// sweep visits the next batch of pairs.
+// sweep visits the next batch of pairs. Among other things, it sets postponed TCP keepalive options and frees idle TLS ciphers.
 func (l *loop) sweep() {
 	if l.sweepLeft == 0 {
 		return

@@ -22,20 +22,20 @@ type TLS struct {
 }
 
 // LimitRecords sets the maximum payload of the records that are sent after [Relay.Handshake], up to [record.MaxPayload]. A client can ask
-// for less. 0 means a size that suits most devices.
+// for less. 0 means 4000 bytes, which suits most devices.
 func (c *Conn) LimitRecords(payload int) { c.maxRecordPayload = uint16(payload) }
 
 // UseStdRecords makes c keep using crypto/tls after the handshake, so that its keys are never extracted. It must be called before
 // [Relay.Handshake] or [Relay.ClientHandshake]. Such a connection cannot be detached, for example to hand it to the next process.
 func (c *Conn) UseStdRecords() { c.keepStdTLS = true }
 
-// ExpectHandshake announces that [Relay.Handshake] will be called for c. If handshakes have to queue, c can then wait without occupying a
-// coroutine. Call it between [Acceptor.Accept] and [Relay.Go].
+// ExpectHandshake announces that [Relay.Handshake] will be called for c. If handshakes have to queue, c can then wait with less memory.
+// Call it between [Acceptor.Accept] and [Relay.Go].
 func (c *Conn) ExpectHandshake() { c.socket.expectsHandshake = true }
 
 // Handshake performs the server's part of a TLS handshake over c, within the deadline of c. The returned connection replaces c. It is a
-// [*TLS] if the relay has loops and package record supports the cipher suite. Otherwise, and after [Conn.UseStdRecords], it is a [*StdTLS].
-// Either obeys the client's limit on the record size.
+// [*TLS] if the relay has event loops and package record supports the cipher suite. Otherwise, and after [Conn.UseStdRecords], it is a
+// [*StdTLS]. Either obeys the client's limit on the record size.
 //
 // After an error, which may be a [*HandshakeError], the state has the server name that the client asked for. If no version was agreed on,
 // it has the client's newest version.
@@ -47,16 +47,16 @@ func (r *Relay) Handshake(c *Conn, config *tls.Config, beforeFullHandshake func(
 	if len(r.loops) > 0 && !c.keepStdTLS {
 		h.secrets = new(secrets)
 	}
-	std := tls.Server(c, r.serverConfig) // It defers to h.config, even for the ticket keys.
-	t := &tlsObserver{hooks: h, secrets: h.secrets}
+	std := tls.Server(c, r.serverConfig) // Its GetConfigForClient returns config, with the callbacks of h added.
+	t := &tlsInterceptor{hooks: h, secrets: h.secrets}
 	err := c.runHandshake(std, t)
 	state := std.ConnectionState()
 	if err != nil {
 		state.Version = cmp.Or(state.Version, t.receivedHello.newestVersion())
 		state.ServerName = cmp.Or(state.ServerName, ServerName(t.receivedHello))
-		return std, state, h.withCertificate(err)
+		return std, state, h.asHandshakeError(err)
 	}
-	h.hello = nil // A StdTLS keeps the hooks through its configuration, and would keep the whole ClientHello for as long as it lives.
+	h.hello = nil // A StdTLS references h for as long as it lives, so free the ClientHello.
 	limit := t.receivedHello.maxPayload(state.Version, c.maxRecordPayload)
 	if h.secrets != nil {
 		if rec := h.secrets.newRecordLayer(state, t, asServer); rec != nil {
@@ -77,7 +77,7 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	}
 	if c.keepStdTLS {
 		std := tls.Client(c, config)
-		return std, c.runHandshake(std, new(tlsObserver))
+		return std, c.runHandshake(std, new(tlsInterceptor))
 	}
 	s := &secrets{isClient: true}
 	config = config.Clone()
@@ -86,16 +86,16 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 		config.ClientSessionCache = sessionCache{config.ClientSessionCache, s}
 	}
 	std := tls.Client(c, config)
-	t := &tlsObserver{secrets: s}
+	t := &tlsInterceptor{secrets: s}
 	if err := c.runHandshake(std, t); err != nil {
 		return std, err
 	}
 	state := std.ConnectionState()
 	if state.Version == tls.VersionTLS13 {
-		c.tlsObserver = s.deferSwitch(state, t)
+		c.interceptor = s.deferSwitch(state, t)
 		return std, nil
 	}
-	s.fallBackToEncodedMaster() // The key log omits the master secret of a resumed session.
+	s.decodeMasterIfMissing() // The key log omits it for a resumed session, but the cached session has it.
 	if rec := s.newRecordLayer(state, t, asClient); rec != nil {
 		return &TLS{Conn: c, rec: rec}, nil
 	}
@@ -103,10 +103,10 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 }
 
 // runHandshake performs the handshake of std, which wraps c, and lets t see the bytes in both directions.
-func (c *Conn) runHandshake(std *tls.Conn, t *tlsObserver) error {
-	c.tlsObserver = t
+func (c *Conn) runHandshake(std *tls.Conn, t *tlsInterceptor) error {
+	c.interceptor = t
 	err := std.Handshake()
-	c.tlsObserver = nil
+	c.interceptor = nil
 	return err
 }
 

@@ -97,7 +97,7 @@ func (p *loopPair) decryptStdAndForward(src *side, i int, b []byte, readErr erro
 		switch {
 		case err == errNoData:
 			t.transport.unread = nil // it is a slice of the loop's buffer
-			t.tryReplaceStdTLS()
+			t.trySwitchToOwnTLS()
 			return nil
 		case err != nil:
 			return truncationAsEOF(err)
@@ -105,8 +105,8 @@ func (p *loopPair) decryptStdAndForward(src *side, i int, b []byte, readErr erro
 	}
 }
 
-// tryReplaceStdTLS replaces crypto/tls with package record if that is possible now; see [deferredSwitch].
-func (t *tlsSide) tryReplaceStdTLS() {
+// trySwitchToOwnTLS replaces crypto/tls with package record if that is possible now; see [deferredSwitch].
+func (t *tlsSide) trySwitchToOwnTLS() {
 	if rec := t.transport.tryDeferredSwitch(); rec != nil {
 		*t = tlsSide{records: rec}
 	}
@@ -128,6 +128,6 @@ func (t *tlsSide) closeNotify(l *loop) {
 		l.encrypted = t.records.CloseNotify(l.encrypted)
 		return
 	}
-	t.transport.tlsObserver = nil // This disables tryReplaceStdTLS, because package record would not know that the stream has ended.
+	t.transport.interceptor = nil // This disables trySwitchToOwnTLS, because package record would not know that the stream has ended.
 	t.stdTLS.CloseWrite()
 }

@@ -19,7 +19,7 @@ func (c *Conn) Waited() Waits {
 	return *c.waitTimes
 }
 
-// addWaitSince adds the time since began to c.waitTimes. Event loops use [coroutine.addWaitSince] instead.
+// addWaitSince adds the time since began to c.waitTimes. Event loops use [coroutine.recordWaitTime] instead.
 func (c *Conn) addWaitSince(began time.Time) {
 	switch {
 	case c.waitTimes == nil:

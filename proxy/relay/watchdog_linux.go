@@ -7,7 +7,7 @@ import (
 )
 
 // stallAfter is how long a turn (one iteration) of an event loop may take. A turn is a few milliseconds of work at most, so a loop that
-// needs longer is stuck, and all its pairs with it.
+// needs longer is stuck, and all its connections with it.
 const stallAfter = time.Second
 
 // watchdog checks the loops from another goroutine.
@@ -16,13 +16,12 @@ type watchdog struct {
 	reported []int64 // by loop: the start time of the last turn that was reported
 }
 
-// check calls OnStall once for each stuck turn. It returns when to check again: the earliest time at which another turn can
-// exceed stallAfter, or later while all loops are idle.
+// check calls OnStall once for each stuck turn. The result is the delay until the next check, which is longer while all loops are idle.
 func (w *watchdog) check() (nextCheck time.Duration) {
 	if w.reported == nil {
 		w.reported = make([]int64, len(w.relay.loops))
 	}
-	nextCheck = beat.Until(stallAfter) // the next multiple on the clock
+	nextCheck = beat.Until(stallAfter) // the next full second, when other timers wake the process too
 	if w.relay.totalLoad() == 0 {
 		nextCheck = beat.Until(beat.IdleInterval)
 	}
@@ -51,7 +50,8 @@ func (*Relay) stuck(l *loop) time.Duration {
 	return 0
 }
 
-// currentTurn returns when the loop's turn began, as in workingSince, and how long it has lasted. Both are zero while the loop waits.
+// currentTurn returns when the loop's turn began, in nanoseconds since relay.began, and how long it has lasted. Both are zero while the
+// loop waits.
 func (l *loop) currentTurn() (since int64, lasted time.Duration) {
 	if since = l.workingSince.Load(); since == 0 {
 		return 0, 0
