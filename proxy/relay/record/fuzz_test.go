@@ -88,7 +88,7 @@ func play(client *State, ops []byte) (stream []byte) {
 				stream = client.CloseNotify(stream)
 				client.writeClosed = false
 			} else {
-				client.updateWrite() // as after a KeyUpdate in pieces
+				client.updateWriteKey() // as after a KeyUpdate in pieces
 			}
 		}
 	}

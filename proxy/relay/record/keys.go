@@ -167,12 +167,12 @@ func (s *State) ensureCiphers() *ciphers {
 	return s.ciphers
 }
 
-func (s *State) updateRead() {
+func (s *State) updateReadKey() {
 	s.read.update(s.suite)
 	s.ensureCiphers().read.aead = nil
 }
 
-func (s *State) updateWrite() {
+func (s *State) updateWriteKey() {
 	s.write.update(s.suite)
 	s.ensureCiphers().write.aead = nil
 }

@@ -8,6 +8,7 @@ const (
 	typeKeyUpdate     = 24 // TLS 1.3: section 4.6.3
 
 	messageHeaderLen = 4 // type, length: section 4
+	keyUpdateLen     = 1
 )
 
 // parseHandshake parses the content of a handshake record byte by byte, because a message may span records and is not buffered. It acts on
@@ -34,7 +35,7 @@ func (s *State) parseHandshake(content []byte) (replyNeeded bool) {
 			s.messageBodyLeft = uint16(c) << 8
 		case 3:
 			s.messageBodyLeft |= uint16(c)
-			if s.messageType == typeKeyUpdate && s.messageBodyLeft != 1 {
+			if s.messageType == typeKeyUpdate && s.messageBodyLeft != keyUpdateLen {
 				s.fault = faultMessageLen
 				return false
 			}
@@ -47,7 +48,7 @@ func (s *State) parseHandshake(content []byte) (replyNeeded bool) {
 		s.messageHeaderRead = min(s.messageHeaderRead+1, messageHeaderLen)
 		if s.messageHeaderRead == messageHeaderLen && s.messageBodyLeft == 0 {
 			s.messageHeaderRead = 0
-			s.countIgnored()
+			s.countRecordWithoutPayload()
 			replyNeeded = s.suite.tls12 // In TLS 1.2, every expected message requests renegotiation.
 		}
 	}
@@ -59,7 +60,7 @@ func (s *State) expects(messageType byte) bool {
 	case typeHelloRequest, typeClientHello:
 		return s.suite.tls12
 	case typeSessionTicket:
-		return s.acceptsTickets
+		return s.toleratesTickets
 	case typeKeyUpdate:
 		return !s.suite.tls12
 	}
@@ -77,7 +78,7 @@ func (s *State) handleKeyUpdate(request byte, rest []byte) (replyNeeded bool) {
 		s.fault = faultKeyUpdateNotLast
 		return false
 	}
-	s.countIgnored()
-	s.updateRead()
+	s.countRecordWithoutPayload()
+	s.updateReadKey()
 	return request == 1
 }

@@ -45,7 +45,8 @@ func (s *State) Open(dst, b []byte, work *Work) (plain []byte, err error) {
 		case replyNeeded && s.suite.tls12:
 			work.Reply = s.refuseRenegotiation(work.Reply)
 		case replyNeeded:
-			work.Reply = s.KeyUpdate(work.Reply, false)
+			const updateNotRequested = false
+			work.Reply = s.KeyUpdate(work.Reply, updateNotRequested)
 		}
 	case faultPeer:
 		s.writeClosed = true
@@ -78,7 +79,7 @@ func (s *State) open(dst, record []byte) (plain []byte, replyNeeded bool) {
 	case len(content) > MaxPayload:
 		s.fault = faultPlainTooLong
 		return dst, false
-	case s.messageHeaderRead > 0 && typ != typeHandshake: // section 5.1
+	case s.messageHeaderRead > 0 && typ != typeHandshake: // inside a handshake message (section 5.1)
 		s.fault = faultInterleaved
 		return dst, false
 	}
@@ -88,7 +89,7 @@ func (s *State) open(dst, record []byte) (plain []byte, replyNeeded bool) {
 	}
 	switch typ {
 	case typeApplicationData:
-		s.countIgnored()
+		s.countRecordWithoutPayload()
 	case typeAlert:
 		s.handleAlert(content)
 	case typeHandshake:
@@ -116,7 +117,7 @@ func (s *State) splitInner(plain []byte) (typ byte, content []byte) {
 	return plain[last], plain[:last]
 }
 
-func (s *State) countIgnored() {
+func (s *State) countRecordWithoutPayload() {
 	if s.ignoredRecords++; s.ignoredRecords > maxIgnoredRecords {
 		s.fault = faultTooManyIgnored
 	}
@@ -132,7 +133,7 @@ func (s *State) handleAlert(content []byte) {
 		s.fault = faultClosed
 	case s.suite.tls12 && content[0] == levelWarning, // the connection may go on (RFC 5246 section 7.2)
 		!s.suite.tls12 && content[1] == alertUserCanceled: // a close_notify follows (section 6.1)
-		s.countIgnored()
+		s.countRecordWithoutPayload()
 	default: // in TLS 1.3 fatal whatever the level says (section 6)
 		s.fault, s.peerAlert = faultPeer, content[1]
 	}

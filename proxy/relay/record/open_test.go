@@ -33,7 +33,7 @@ func mixture(client *State) (records, text []byte) {
 	for _, piece := range []string{"\x18", "\x00\x00", "\x01\x00"} {
 		records = append(records, forge(client, append([]byte(piece), typeHandshake)...)...)
 	}
-	client.updateWrite()
+	client.updateWriteKey()
 	add(payload(7))
 	return client.CloseNotify(records), text
 }

@@ -35,14 +35,14 @@ type State struct {
 	ciphers     *ciphers // nil after DropKeys
 	partial     *partial // nil unless a record is incomplete
 
-	suite          suite
-	header         [HeaderLen - 1]byte // the first headerLen bytes of an incomplete record header
-	headerLen      uint8
-	ignoredRecords uint8 // consecutive records without payload
-	fault          fault // why reading has ended
-	peerAlert      uint8 // when fault is faultPeer
-	writeClosed    bool
-	acceptsTickets bool
+	suite            suite
+	header           [HeaderLen - 1]byte // the first headerLen bytes of an incomplete record header
+	headerLen        uint8
+	ignoredRecords   uint8 // consecutive records without payload
+	fault            fault // why reading has ended
+	peerAlert        uint8 // when fault is faultPeer
+	writeClosed      bool
+	toleratesTickets bool
 
 	// The parser's position in an incomplete handshake message:
 	messageHeaderRead uint8  // bytes received of its header
@@ -84,9 +84,9 @@ func (s *State) LimitPayload(n int) {
 // SkipWritten advances the write sequence number past the records, such as session tickets, that crypto/tls has already encrypted with the
 // write secret. It returns their number. written is the latest output of crypto/tls, and may include records of the handshake.
 //
-// crypto/tls does not reveal its sequence number, so SkipWritten tries to decrypt the last record with the numbers 0 to 8. It returns 0 if
-// none fits or the record is incomplete. After 0, s may be used only if [EndsInHandshake] or other evidence proves that nothing was
-// written. Otherwise nonces could repeat.
+// crypto/tls does not reveal its sequence number, so SkipWritten tries to decrypt the last record with the first few numbers. It returns 0
+// if none fits or the record is incomplete. In that case s may be used only if [EndsInHandshake] or other evidence proves that nothing
+// was written. Otherwise nonces could repeat.
 func (s *State) SkipWritten(written []byte) int {
 	var record []byte
 	for len(written) >= HeaderLen {
@@ -100,7 +100,8 @@ func (s *State) SkipWritten(written []byte) int {
 		return 0
 	}
 	p, scratch := s.writeCipher(), make([]byte, 0, len(record))
-	for s.write.seq = range uint64(9) {
+	const maxTrials = 9
+	for s.write.seq = range uint64(maxTrials) {
 		if _, err := p.open(scratch, &s.write, record); err == nil {
 			s.write.seq++
 			return int(s.write.seq)
@@ -127,18 +128,17 @@ func EndsInHandshake(suiteID uint16, handshakeSecret, written []byte) bool {
 // secrets of s. As a check, it decrypts last, the most recently received record, and reports whether that yields application data. If not,
 // s must not be used. Session tickets that arrive later are ignored.
 func (s *State) ContinueClient(received, sent uint64, last []byte) bool {
-	s.read.seq, s.write.seq, s.acceptsTickets = received-1, sent, true
+	s.read.seq, s.write.seq, s.toleratesTickets = received-1, sent, true
 	payload, _ := s.open(nil, last)
 	return len(payload) > 0
 }
 
-// Partial reports whether a record was received in part. The peer's stream is truncated if it ends then, or before [State.Open] has
-// returned io.EOF.
+// Partial reports whether a record was received in part. An EOF at that point means truncation.
 func (s *State) Partial() bool {
 	return s.headerLen > 0 || s.partial != nil
 }
 
-// DropKeys frees the ciphers, which are most of a State's memory. They are derived again for the next record.
+// DropKeys saves most of a State's memory by freeing the ciphers. The secrets stay, and the next record derives the ciphers again.
 func (s *State) DropKeys() {
 	s.ciphers = nil
 }

@@ -7,7 +7,8 @@ import (
 )
 
 // Saved is a copy of a TLS connection's [State], with which the next process continues the connection after an upgrade of mqedge. It
-// contains secrets. Fields are only ever added and never renamed, because the other process may be another version.
+// contains secrets. The other process may be another version, so fields are never renamed or removed. Some therefore differ in name
+// from State's.
 type Saved struct {
 	TLS12       bool  // otherwise it is TLS 1.3
 	Cipher      uint8 // aes128, aes256 or chacha20
@@ -39,7 +40,7 @@ type SavedKey struct {
 func (s *State) Save() Saved {
 	v := Saved{
 		TLS12: s.suite.tls12, Cipher: s.suite.algorithm, Read: s.read.save(s.suite), Write: s.write.save(s.suite),
-		MaxPayload: s.write.limit, Mute: s.writeClosed, Tickets: s.acceptsTickets,
+		MaxPayload: s.write.limit, Mute: s.writeClosed, Tickets: s.toleratesTickets,
 		Record: slices.Clone(s.header[:s.headerLen]), Useless: s.ignoredRecords, Fault: uint8(s.fault), Alert: s.peerAlert,
 		Message: s.messageHeaderRead, MessageType: s.messageType, MessageMissing: s.messageBodyLeft,
 	}
@@ -61,13 +62,13 @@ func Restore(v Saved) (*State, error) {
 		return nil, errFIPS
 	}
 	const lastCipher, lastFault = chacha20, faultSequence
-	const maxUseless = maxIgnoredRecords + 1 // The record that exceeds the limit is counted too.
+	const maxIgnoredCount = maxIgnoredRecords + 1 // The record that exceeds the limit is counted too.
 	if v.Cipher > lastCipher || v.MaxPayload == 0 || v.MaxPayload > MaxPayload ||
-		v.Fault > uint8(lastFault) || v.Useless > maxUseless {
+		v.Fault > uint8(lastFault) || v.Useless > maxIgnoredCount {
 		return nil, errInvalidSaved
 	}
 	s := &State{
-		suite: suite{tls12: v.TLS12, algorithm: v.Cipher}, write: half{limit: v.MaxPayload}, writeClosed: v.Mute, acceptsTickets: v.Tickets,
+		suite: suite{tls12: v.TLS12, algorithm: v.Cipher}, write: half{limit: v.MaxPayload}, writeClosed: v.Mute, toleratesTickets: v.Tickets,
 		ignoredRecords: v.Useless, peerAlert: v.Alert,
 		messageHeaderRead: v.Message, messageType: v.MessageType, messageBodyLeft: v.MessageMissing,
 	}
@@ -106,7 +107,7 @@ func (s *State) messageValid() bool {
 	case s.messageHeaderRead < messageHeaderLen:
 		return true
 	}
-	return s.messageBodyLeft > 0 && (s.messageType != typeKeyUpdate || s.messageBodyLeft == 1)
+	return s.messageBodyLeft > 0 && (s.messageType != typeKeyUpdate || s.messageBodyLeft == keyUpdateLen)
 }
 
 // restoreRecord stores b as the beginning of an incomplete record. It returns false if b is invalid or complete.

@@ -31,7 +31,7 @@ func handedOver(t testing.TB, s *State) *State {
 func TestAConnectionContinuesInAnotherProcessAfterEveryByte(t *testing.T) {
 	for _, id := range allSuites {
 		server, client := newPeers(t, id)
-		client.acceptsTickets = true
+		client.toleratesTickets = true
 		stream := client.Seal(nil, []byte("one"))
 		stream = client.KeyUpdate(stream, true)
 		stream = client.Seal(stream, []byte("two"))

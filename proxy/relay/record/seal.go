@@ -55,7 +55,7 @@ func (s *State) KeyUpdate(dst []byte, request bool) []byte {
 		message[messageHeaderLen] = 1
 	}
 	dst = s.seal(dst, typeHandshake, message[:])
-	s.updateWrite()
+	s.updateWriteKey()
 	return dst
 }
 
