@@ -17,7 +17,6 @@ type Patterns struct {
 	others                       [][]string // all other patterns, each split at "*"
 }
 
-// The kinds of texts.
 const (
 	exactText = iota
 	prefixText

@@ -58,8 +58,8 @@ func (s span) has(c *Client) bool {
 	return at >= s.from && at < s.to
 }
 
-// position hashes a client's id, or its address if it has no id, to a number from 0 to All-1. The result must be the same on every edge and
-// in every version, or an upgrade would move clients.
+// position hashes a client's id, or its address if it has no id, to a number from 0 to All-1. The result must be the same in every
+// process and version, or an upgrade would move clients.
 func position(c *Client) Share {
 	key := c.ClientID
 	if key == "" {
