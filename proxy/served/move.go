@@ -14,7 +14,7 @@ const (
 	LocalLimit  = "local_limit"      // This process is short of memory or open files.
 	MidPacket   = "mid_packet"       // A long packet is in transit. No CONNECT was sent yet, so a later attempt may succeed.
 
-	// TerminateChanged says that websocket.terminate was turned on or off after the client had connected.
+	// TerminateChanged says that the setting websocket.terminate (see [Termination]) was turned on or off after the client had connected.
 	TerminateChanged = "terminate_changed"
 
 	InternalError = "internal_error" // The move has run into a bug, and the connection was closed.
@@ -40,19 +40,19 @@ type Prospect struct {
 	Termination Termination
 }
 
-// Termination says whether the listener setting websocket.terminate would let a WebSocket client move live. With that setting, mqedge
-// removes the WebSocket framing, and sends plain MQTT to the endpoint.
+// Termination says whether WebSocket termination would let a client move live. As in TLS termination, mqedge then removes the WebSocket
+// layer, and sends plain MQTT to the endpoint. The listener setting is websocket.terminate.
 type Termination uint8
 
 const (
 	TerminationUseless        Termination = iota // It would not help.
 	TerminationSuffices                          // The client could move, with the upstream's current live_move settings.
 	TerminationMakesTransient                    // The client could move, but its session would be transient; see [Prospect].
-	TerminationNeedsKeys                         // The upstream would also need more configuration keys under live_move.
+	TerminationNeedsKeys                         // The upstream would also need more settings under live_move.
 )
 
-// Remedy is what a client needs to move live, usually a setting under the upstream's live_move. Translate and SessionExpiry assume that
-// the settings listed before them are on too.
+// Remedy is what a client needs to move live, usually a setting under the upstream's live_move. The remedies are cumulative: Translate
+// includes Grace, and SessionExpiry includes both.
 type Remedy uint8
 
 const (
@@ -60,7 +60,7 @@ const (
 	Grace                // live_move.grace, a minimum for the session expiry and the will delay
 	Translate            // live_move.translate, which presents MQTT 3 clients to the endpoint as MQTT 5 clients
 	SessionExpiry        // live_move.session_expiry, the expiry for the persistent sessions of translated clients
-	Reconnect            // The upstream has the setting, but the client connected before it was made.
+	Reconnect            // The needed settings are on, but were not when the client connected.
 )
 
 // MoveOutcome is what became of a client in [Conn].Move.
@@ -72,8 +72,7 @@ const (
 	Ended                     // Its connection has ended.
 )
 
-// MoveResult is the result of [Conn].Move. If an endpoint fails, that counts against the endpoint, and the move tries the next endpoint. So
-// Reason is set only if no endpoint has accepted the client.
+// MoveResult is the result of [Conn].Move. One move may try several endpoints.
 type MoveResult struct {
 	Outcome  MoveOutcome
 	Reason   string // Why the client did not move; empty if it did.

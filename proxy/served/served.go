@@ -16,18 +16,17 @@ import (
 type Conn interface {
 	// Info describes the connection as it is now. It does not allocate, because it is called for a million connections at a time.
 	Info() Info
-	// Traits returns the values by which an operator can select or block the client. A load balancer in front of mqedge may send many
-	// clients' requests over one connection, which then has no address. A single response or call has only an address, taken from such a
-	// load balancer's forwarding header, if there is one.
+	// Traits returns the values by which an operator can select or block the client. The address is unset if the Conn is a load
+	// balancer's connection for many clients. If the Conn is one response or call, at most the address is set, from a forwarding header.
 	Traits() group.Client
 	// Destination returns the upstream that the client would reach if it reconnected now. That is empty if the client would be refused, if
 	// its listener has been removed, or if Info has no upstream.
 	//
-	// routedByShare says whether a route for a percentage of the clients matches this client. It stays set after that route is
-	// removed, so that the client can be rerouted.
+	// routedByShare says that the client meets, or once met, the conditions of a route for a percentage of the clients. A reroute uses it
+	// to select clients.
 	Destination() (upstream string, routedByShare bool)
-	// Misplaced reports whether a rebalance may move the client. If the balancing policy prefers an endpoint for it, as hashing does, that
-	// must be another endpoint with capacity. With other policies, any connection with an endpoint may move.
+	// Misplaced reports whether a rebalance may move the client. Some balancing policies, such as hashing, prefer one endpoint for a client.
+	// Then it is true if that endpoint is another one and has capacity. Under other policies, it is true for any connection with an endpoint.
 	Misplaced() bool
 	// Revoked reports whether the listener's CRLs name the client's certificate or a CA above it. It is false if the certificate is not known.
 	Revoked() bool
@@ -41,7 +40,7 @@ type Conn interface {
 	// Obstacle returns why the client cannot move live, that is, to another endpoint without reconnecting. It returns "" if the client can.
 	// If live moves are off for the upstream, it returns the obstacle that would remain if they were on, as far as that is known.
 	Obstacle() string
-	// Prospect assesses whether a live move would put the session at risk, and which setting would remove that risk or the obstacle.
+	// Prospect predicts, without moving the client, whether a live move could end its session. It also names the setting that would help.
 	Prospect() Prospect
 	// Move tries to give the client another endpoint of its upstream while it stays connected. It does not wait, and calls done once, possibly
 	// before it returns. done must not block. If the attempt costs the client its connection, the access log has the given reason.
@@ -66,7 +65,7 @@ type Info struct {
 
 	// The upstream's name and the endpoint's address. They are empty during the setup, and if each request or call is balanced separately.
 	Upstream, Endpoint string
-	// Calls is set for gRPC connections. A shutdown keeps them until all other connections have ended.
+	// Calls is set if the connection carries gRPC calls. A shutdown keeps it until all non-gRPC connections have ended.
 	Calls bool
 	// Orphaned is set if the endpoint has closed an MQTT connection, but the client has not noticed yet. It is also set if the client has
 	// neither sent nor read anything for so long that the endpoint must have tried to close it.
@@ -75,7 +74,7 @@ type Info struct {
 	Opaque bool
 
 	ClientID string // Empty without MQTT, and before CONNECT.
-	Assigned bool   // The endpoint chose the client id.
+	Assigned bool   // The endpoint has assigned the client id.
 	// Persistent is set if the client chose its id and its MQTT session outlives the connection.
 	Persistent bool
 	// Expiry is how long that session outlives the connection. It is zero if no end is known.
