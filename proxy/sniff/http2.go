@@ -30,7 +30,7 @@ const (
 // acknowledges the server's SETTINGS.
 const maxStart = 128 << 10
 
-// PrefaceComplete reports whether b is long enough to tell if the connection begins with [Preface].
+// PrefaceComplete reports whether the check for [Preface] can be decided: b is long enough, or already differs from it.
 func PrefaceComplete(b []byte) bool {
 	return len(b) >= len(Preface) || !strings.HasPrefix(Preface, string(b))
 }
@@ -39,14 +39,15 @@ func PrefaceComplete(b []byte) bool {
 type HTTP2Start struct {
 	Known   bool // the headers of the first request are complete
 	Call    bool // that request is a gRPC call
-	Ack     int  // the offset of the first SETTINGS ACK frame in the stream; 0 = none yet
+	Ack     int  // the offset of the client's ACK of [EmptySettings], so that the caller can cut it out; 0 = none yet
 	Invalid bool // the stream is not HTTP/2, or exceeds maxStart
 }
 
 // StartOf examines b, all bytes that a client has sent so far, to tell gRPC from other HTTP/2.
 func StartOf(b []byte) (s HTTP2Start) {
-	rest, ok := bytes.CutPrefix(b, []byte(Preface))
-	if s.Invalid = !ok && PrefaceComplete(b) || len(b) > maxStart; !ok {
+	rest, hasPreface := bytes.CutPrefix(b, []byte(Preface))
+	differsFromPreface := !hasPreface && PrefaceComplete(b)
+	if s.Invalid = differsFromPreface || len(b) > maxStart; !hasPreface {
 		return s
 	}
 	var block []byte
