@@ -35,17 +35,17 @@ const (
 
 	retryAfter = "1" // seconds
 
-	// A connection with more than fewRequests parallel requests may use only part of the budget for requests, so that a flood from one
-	// client leaves capacity for others.
+	// A connection with more than fewRequests parallel requests gets a stricter limit (TakeSpare), so that its flood leaves capacity for
+	// others.
 	fewRequests = 8
 	// maxBudgetWait limits each wait for the budget: for the request itself, and again for its connection to an endpoint.
 	maxBudgetWait = 3 * time.Second
-	// refusalTimeout is the write timeout in refuseHead.
-	refusalTimeout = time.Second
+
+	refusalWriteTimeout = time.Second
 )
 
-// takeOrWait charges cost, waiting for capacity if necessary, and reports whether it succeeded. Waiting requests stall an HTTP/2 connection
-// (see [streamGate]). So there is no wait if the connection has many requests, or if the budget has refused its previous request.
+// takeOrWait charges cost, waiting for capacity if necessary, and reports whether it succeeded. Waiting can stall a whole HTTP/2
+// connection. So there is no wait if the connection has many requests, or if its previous request did not fit either.
 func (x *exchange) takeOrWait(cost budget.Amount) bool {
 	c := x.conn
 	b := c.server.budget
@@ -66,8 +66,8 @@ func (x *exchange) takeOrWait(cost budget.Amount) bool {
 	return fits
 }
 
-// charge charges the request's estimated memory, and reports whether it fits. [exchange.release] must follow in any case. The buffers also
-// get a [reservation], because they would count as free memory while they are empty.
+// charge charges the request's estimated memory, and reports whether it fits. [exchange.release] must follow in any case. The budget
+// replaces charges with measurements, which miss empty buffers, so the buffers also get a [reservation].
 func (x *exchange) charge() bool {
 	c, b := x.conn, x.conn.server.budget
 	x.manyParallel = c.requestsInProgress() > fewRequests
@@ -76,7 +76,7 @@ func (x *exchange) charge() bool {
 	if c.client.HTTP2 { // net/http may fill the read buffers even if the request is refused below.
 		c.uploads.reserveReadBuffers(buffers.read)
 	} else {
-		buffers.body += buffers.read
+		buffers.body += buffers.read // One reservation covers both.
 	}
 	if !x.takeOrWait(budget.Amount{Memory: cost}) {
 		return false
@@ -84,11 +84,11 @@ func (x *exchange) charge() bool {
 	x.charged = cost
 	x.bodyReservation.set(b, buffers.body)
 	x.responseReservation.set(b, buffers.response)
-	c.streamGate.handlerChargedOrEnded()
+	c.streamGate.allowNextRequest()
 	return true
 }
 
-// reduceChargeBy must be called only by the handler.
+// reduceChargeBy is only for the handler's goroutine: x.charged has no lock.
 func (x *exchange) reduceChargeBy(n int64) {
 	x.charged -= n
 	x.conn.server.budget.Release(budget.Request, budget.Amount{Memory: n})
@@ -96,7 +96,7 @@ func (x *exchange) reduceChargeBy(n int64) {
 
 // bodyRead is called after each read of n bytes of the body. It ends the reservations for buffers that are now filled or not needed.
 func (x *exchange) bodyRead(n int, complete bool) {
-	if complete || n >= bulkSize {
+	if complete || n >= bulkSize { // A large read fills them.
 		x.bodyReservation.clear(x.conn.server.budget)
 		x.conn.uploads.endReservation()
 	}
@@ -107,7 +107,7 @@ func (x *exchange) release() {
 	c := x.conn
 	c.overBudget.Store(errors.Is(x.err, budget.ErrUsedUp))
 	if x.charged == 0 {
-		c.streamGate.handlerChargedOrEnded()
+		c.streamGate.allowNextRequest()
 		return
 	}
 	x.bodyReservation.clear(c.server.budget)
@@ -118,7 +118,7 @@ func (x *exchange) release() {
 // flushOwnResponse flushes an HTTP/2 response that mqedge has made itself, while the handler still runs. Otherwise net/http would wait for
 // a slow client afterwards, in a goroutine that neither the budget nor the connection's streamGate counts.
 func (x *exchange) flushOwnResponse() {
-	if isOwn := x.reason != ""; x.conn.client.HTTP2 && isOwn {
+	if isOwn := x.reason != ""; x.conn.client.HTTP2 && isOwn { // An endpoint's complete response sets no reason.
 		http.NewResponseController(x.ResponseWriter).Flush()
 	}
 }
@@ -151,7 +151,7 @@ func (t *transport) dialWithinBudget(ctx context.Context, a *attempt, addr strin
 		b.RemoveCache(t)
 		b.Release(budget.Request, cost)
 	}
-	dialer := t.Dialer.Watched(&a.watch)
+	dialer := t.Dialer.Watched(&a.watch) // May give up early on a silent endpoint.
 	conn, err := dialer.Dial(ctx, addr, proxyHeader)
 	if err != nil {
 		release()
@@ -192,7 +192,7 @@ func (c *Conn) chargeIfRequestHead(n int) bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.requestNoticed || c.closed {
+	if c.handledOrLogged || c.closed {
 		return true
 	}
 	more := headCost(c.headBytes+n) - headCost(c.headBytes)
@@ -207,7 +207,7 @@ func (c *Conn) chargeIfRequestHead(n int) bool {
 func (c *Conn) refuseHead() error {
 	c.server.budget.CountRefusal(budget.Request)
 	c.rejected(http.StatusServiceUnavailable, reason.LocalLimit, budget.ErrUsedUp)
-	c.client.Conn.SetWriteDeadline(time.Now().Add(refusalTimeout))
+	c.client.Conn.SetWriteDeadline(time.Now().Add(refusalWriteTimeout))
 	io.WriteString(c.client.Conn, "HTTP/1.1 503 Service Unavailable\r\nRetry-After: "+retryAfter+"\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
 	relay.Linger(c.client.Conn)
 	c.closeNow()

@@ -125,13 +125,13 @@ func TestAnUploadThatDoesNotFitIsReadAtThePaceOfItsEndpoint(t *testing.T) {
 		u.releaseConsumed(receiveWindow)
 		go func() {
 			for range cap(read) {
-				u.await(maxFrameSize)
+				u.waitAndCharge(maxFrameSize)
 				read <- struct{}{}
 			}
 		}()
 		synctest.Wait()
 		frames := len(read)
-		if held := b.Stats()[budget.Backlog].Held.Memory; frames > 16 || held != int64(frames*maxFrameSize-prepaidUpload) {
+		if held := b.Stats()[budget.Backlog].Held.Memory; frames > 16 || held != int64(frames*maxFrameSize-initialUploadCharge) {
 			t.Errorf("%d frames were read, and %d bytes charged", frames, held)
 		}
 		u.releaseConsumed(maxFrameSize)

@@ -45,7 +45,7 @@ type Action struct {
 	Upstream *Upstream
 	Redirect Redirect
 	Refusal  *Failure
-	Take     Take   // passes the connection to another protocol, such as MQTT over WebSocket
+	Take     Take   // passes the connection to a successor, such as MQTT over WebSocket
 	Release  func() // called at the end of the request; may be nil
 
 	RedirectPort int // for ToTLSPort; 0 means the default port of https
@@ -77,25 +77,25 @@ type Conn struct {
 	frameWatcher         *frameWatcher              // HTTP/2: logs the requests that net/http rejects
 	streamGate           *streamGate                // HTTP/2: slows down a flood of requests
 	uploads              *uploads                   // HTTP/2: charges buffered bodies to the memory budget
-	mustLinger           atomic.Bool                // HTTP/1: the last response came before the end of its request; see wire.Close
+	mustLinger           atomic.Bool                // HTTP/1: discard input before closing, to avoid a TCP reset
 	overBudget           atomic.Bool                // the previous request was refused for lack of memory or files
 
-	mu             sync.Mutex
-	state          http.ConnState
-	idle           bool          // no request is in progress or arriving
-	requestNoticed bool          // HTTP/1: the current request has reached the handler, or was logged as rejected
-	closing        bool          // the connection ends after the current request
-	closeAnnounced bool          // a response had "Connection: close"
-	idleWait       time.Duration // how long a closing connection stays open while idle, unless closeAnnounced
-	closed         bool
-	upgraded       bool         // the connection is a WebSocket to an endpoint
-	reason         relay.Reason // why the connection ended; the first reason counts
-	lease          balancer.Lease
-	upgradeRequest *http.Request         // nil unless upgraded
-	endless        map[*Endless]struct{} // responses in progress without a length
-	successor      Successor             // serves the connection after an Action.Take; otherwise nil
-	closeTimer     *time.Timer           // set by closeAfter
-	headBytes      int                   // HTTP/1: received bytes of the next request's head, which are charged to the budget
+	mu              sync.Mutex
+	state           http.ConnState
+	idle            bool          // no request is in progress or arriving
+	handledOrLogged bool          // HTTP/1: the current request has reached the handler, or was logged as rejected
+	closing         bool          // the connection ends after the current request
+	closeAnnounced  bool          // a response had "Connection: close"
+	idleWait        time.Duration // how long a closing connection stays open while idle, unless closeAnnounced
+	closed          bool
+	upgraded        bool         // the connection is a WebSocket to an endpoint
+	reason          relay.Reason // why the connection ended; the first reason counts
+	lease           balancer.Lease
+	upgradeRequest  *http.Request         // nil unless upgraded
+	endless         map[*Endless]struct{} // responses in progress without a length
+	successor       Successor             // serves the connection after an Action.Take; otherwise nil
+	closeTimer      *time.Timer           // set by closeAfter
+	headBytes       int                   // HTTP/1: size of the next request line and header so far, for the memory budget
 }
 
 // Bytes implements [relay.Pair].
@@ -147,7 +147,7 @@ func (c *Conn) closeIdle() {
 	}
 }
 
-// CloseWhenIdle closes the connection gracefully, unless it was upgraded or has left the HTTP server.
+// CloseWhenIdle closes the connection as soon as it has no request, unless it was upgraded or has a successor.
 func (c *Conn) CloseWhenIdle(why relay.Reason) {
 	c.mu.Lock()
 	speaksHTTP := !c.upgraded && c.successor == nil
@@ -181,7 +181,7 @@ func (c *Conn) setLease(l balancer.Lease) {
 func (c *Conn) stateChanged(state http.ConnState) {
 	c.mu.Lock()
 	c.state, c.idle = state, state == http.StateIdle
-	c.requestNoticed = c.requestNoticed && !c.idle
+	c.handledOrLogged = c.handledOrLogged && !c.idle
 	if c.idle { // net/http has read the rest of a short body.
 		c.mustLinger.Store(false)
 	}
@@ -196,8 +196,8 @@ func (c *Conn) stateChanged(state http.ConnState) {
 	}
 }
 
-// announceClose reports whether the current response is the last. If so, the caller must send "Connection: close".
-func (c *Conn) announceClose() bool {
+// mustAnnounceClose reports whether the current response is the last, and records that. If so, the caller must send "Connection: close".
+func (c *Conn) mustAnnounceClose() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closeAnnounced = c.closing
@@ -258,7 +258,7 @@ func (c *Conn) closeNow() error {
 		return net.ErrClosed
 	}
 	err := panics.ErrRecovered // Remains only if Close panics.
-	c.server.guard.Run(inConnection, func() { err = c.client.Conn.Close() })
+	c.server.guard.Run(connectionPanicLabel, func() { err = c.client.Conn.Close() })
 	c.unref()
 	return err
 }
@@ -289,7 +289,7 @@ func (c *Conn) beginRequest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
-		c.requestNoticed = true
+		c.handledOrLogged = true
 		c.releaseHeadCharge()
 		c.refs.Add(1)
 	}

@@ -16,13 +16,13 @@ import (
 // closed normally, and the request is still delivered.
 const givenUpAfter = time.Second
 
-// endpointConn is an HTTP/1 connection to an endpoint. If net/http closes it while a request is unanswered, Close sends a TCP reset. That
-// keeps a hung endpoint from acting on the request later, when the client may already have retried it.
+// endpointConn is an HTTP/1 connection to an endpoint. If net/http closes it while a request is unanswered, Close usually sends a TCP
+// reset. That keeps a hung endpoint from acting on the request later, when the client may already have retried it.
 type endpointConn struct {
 	*dial.Conn
 	guard            *panics.Guard
 	unanswered       atomic.Pointer[unanswered] // nil from the first byte of the response on
-	bodyMayBePending atomic.Bool                // for headNeedsNoFlush: the last read may have brought a head without any body
+	bodyMayBePending atomic.Bool                // the last read may have brought a head without any body
 	closeOnce        sync.Once
 	release          func() // releases the connection's charge to the memory budget
 
@@ -48,7 +48,7 @@ func (c *endpointConn) markUnanswered(request context.Context) {
 }
 
 func (c *endpointConn) Read(p []byte) (n int, err error) {
-	if !c.guard.Run(inEndpoint, func() { n, err = c.read(p) }) {
+	if !c.guard.Run(endpointPanicLabel, func() { n, err = c.read(p) }) {
 		n, err = 0, panics.ErrRecovered // net/http closes the connection after any error.
 	}
 	if err != nil {
@@ -69,7 +69,7 @@ func (c *endpointConn) read(p []byte) (int, error) {
 // Write delays an error until everything that the endpoint has sent was read. An endpoint may refuse an upload with a response and close
 // the connection, and net/http would discard that response if it saw the write error first.
 func (c *endpointConn) Write(p []byte) (n int, err error) {
-	if !c.guard.Run(inEndpoint, func() { n, err = c.Conn.Write(p) }) {
+	if !c.guard.Run(endpointPanicLabel, func() { n, err = c.Conn.Write(p) }) {
 		return 0, panics.ErrRecovered
 	}
 	if err != nil {

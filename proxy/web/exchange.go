@@ -32,14 +32,14 @@ type exchange struct {
 
 	charged                              int64       // The memory that the request has charged to the budget, in bytes.
 	manyParallel                         bool        // The connection had many requests in progress, so this one gets less of the budget.
-	bodyReservation, responseReservation reservation // For empty buffers, which the budget would measure as free memory.
+	bodyReservation, responseReservation reservation // For buffers that do not show in the measured memory until they are filled.
 
 	stall    stall         // Times out a body or a response that makes no progress.
 	client   access.Client // Zero until the access decision is made.
 	outgoing access.Outgoing
 
 	status         int // The status that was sent to the client, or 0 before that.
-	sent           uint64
+	bytesSent      uint64
 	reason         string // The reason for the access log, or "" if an endpoint has responded.
 	err            error  // The details of reason, for operators.
 	attempts       []accesslog.Attempt
@@ -47,7 +47,7 @@ type exchange struct {
 	lease          *balancer.Lease // The lease of the endpoint that the last attempt used.
 	response       io.ReadCloser   // The body of the endpoint's response, or nil. Closing it ends the lease.
 	answeredIn     time.Duration   // The time until the head of the endpoint's response arrived.
-	bytesAtUpgrade [2]uint64       // The connection's byte counts when it became a WebSocket.
+	bytesAtUpgrade [2]uint64       // Bytes received and sent when the connection became a WebSocket.
 	upgraded       bool
 	duplex         bool // The request body may still be read while the response is sent.
 	flushWrites    bool // Write has to flush, because ReverseProxy does not.
@@ -63,7 +63,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	defer func() { s.abortAfter(recover()) }()
-	defer conn.unref()
+	defer conn.unref() // Undoes beginRequest.
 	conn.endWaitForFirstRequest()
 	x := &exchange{ResponseWriter: w, conn: conn, request: r, settings: s.current.Load(), began: time.Now()}
 	x.body = body{ReadCloser: r.Body, exchange: x}
@@ -80,7 +80,7 @@ func (s *Server) abortAfter(panicValue any) {
 		return
 	}
 	if panicValue != http.ErrAbortHandler {
-		s.guard.Report(inRequest, panicValue)
+		s.guard.Report(requestPanicLabel, panicValue)
 	}
 	panic(http.ErrAbortHandler)
 }
@@ -91,7 +91,7 @@ func (x *exchange) end(panicValue any) {
 		return
 	}
 	if panicValue != nil && panicValue != http.ErrAbortHandler {
-		x.conn.server.guard.Report(inRequest, panicValue)
+		x.conn.server.guard.Report(requestPanicLabel, panicValue)
 		x.reason, x.err = reason.InternalError, panics.ErrRecovered
 		x.abandonEndpoint()
 	}
@@ -141,7 +141,7 @@ func (x *exchange) handle() {
 	if x.answerChallenge() {
 		return
 	}
-	action := x.conn.client.Owner.Decide(r)
+	action := x.conn.client.Owner.Decide(r) // Asks the code that accepted the connection.
 	if x.client, x.outgoing = action.Client, action.Outgoing; action.Release != nil {
 		defer action.Release()
 	}
@@ -161,7 +161,7 @@ func (x *exchange) handle() {
 	case action.Redirect == ToTLSPort:
 		x.redirect(withPort(r.Host, action.RedirectPort))
 	case action.Outgoing.AddSlash != "" && r.Header.Get("Upgrade") == "": // WebSocket clients do not follow redirects.
-		x.redirectToTrailingSlash(action.Outgoing.AddSlash)
+		x.redirectToTrailingSlash(action.Outgoing.AddSlash) // AddSlash is a URL.
 	default:
 		x.forward(action.Upstream)
 	}
@@ -283,13 +283,13 @@ func (x *exchange) WriteHeader(status int) {
 			h["Content-Type"] = nil // Without the key, net/http guesses a type from the body.
 		}
 		x.stall.responding()
-		x.conn.frameWatcher.expectOwnStatus(status)
+		x.conn.frameWatcher.expectHandlerStatus(status) // So that it is not logged as net/http's rejection.
 		if !x.conn.client.HTTP2 && x.duplex && x.body.unfinished() {
 			// The connection cannot be reused. net/http would read the rest of the body, ignore an error in it, and take the bytes after
 			// the error for a new request.
 			x.conn.closeAfterResponse()
 		}
-		if x.conn.announceClose() {
+		if x.conn.mustAnnounceClose() {
 			x.Header().Set("Connection", "close")
 		}
 	}
@@ -306,7 +306,7 @@ func (x *exchange) Write(p []byte) (int, error) {
 		x.responseReservation.clear(x.conn.server.budget)
 	}
 	n, err := x.ResponseWriter.Write(p)
-	x.sent += uint64(n)
+	x.bytesSent += uint64(n)
 	if err == nil && x.flushWrites {
 		err = http.NewResponseController(x.ResponseWriter).Flush()
 	}
@@ -348,9 +348,9 @@ func (x *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 func (x *exchange) log() {
 	x.conn.server.Count(x.status)
 	path, _, _ := strings.Cut(Target(x.request), "?")
-	namedByLoadBalancer := x.client.Named().Addr()
+	namedByLoadBalancer := x.client.Named().Addr() // As in X-Forwarded-For.
 	r := accesslog.Record{
-		Status: x.status, Reason: x.reason, SessionTime: time.Since(x.began), BytesSent: x.sent, BytesReceived: x.body.bytesRead.Load(),
+		Status: x.status, Reason: x.reason, SessionTime: time.Since(x.began), BytesSent: x.bytesSent, BytesReceived: x.body.bytesRead.Load(),
 		ForwardedAddr: namedByLoadBalancer, Attempts: x.attempts,
 		Method: x.request.Method, Host: x.request.Host, Path: path, HTTPVersion: x.request.Proto, AnswerTime: x.answeredIn,
 	}

@@ -24,7 +24,7 @@ const idleCopySize = 2 << 10
 func (x *exchange) forward(u *Upstream) {
 	ctx, cancel := context.WithCancel(context.WithValue(x.request.Context(), exchangeKey{}, x))
 	defer cancel()
-	x.stall.watch(x.ResponseWriter, x.conn.idleTimeout, cancel)
+	x.stall.cancelOnStall(x.ResponseWriter, x.conn.idleTimeout, cancel)
 	defer x.stall.stop()
 	x.request = x.request.WithContext(ctx)
 	if x.request.Body != http.NoBody {
@@ -52,8 +52,8 @@ func (x *exchange) forward(u *Upstream) {
 	p.ModifyResponse = func(r *http.Response) error {
 		x.rewriteLocation(r, u)
 		x.trackEndlessResponse(r, cancel)
-		if x.headNeedsNoFlush(r) {
-			x.flushWrites = true // x.Write flushes the head along with the body.
+		if x.canSendHeadWithBody(r) {
+			x.flushWrites = true // x.Write flushes head and body.
 		} else {
 			p.FlushInterval = -1 // ReverseProxy flushes the head at once, and then each write.
 		}
@@ -62,10 +62,9 @@ func (x *exchange) forward(u *Upstream) {
 	p.ServeHTTP(x, x.request)
 }
 
-// headNeedsNoFlush reports whether the head of a response can be sent together with the body, because the body is empty or has begun to
-// arrive. That usually saves a write.
-func (x *exchange) headNeedsNoFlush(r *http.Response) bool {
-	if r.ContentLength < 0 || x.duplex && x.body.unfinished() {
+// canSendHeadWithBody reports whether the response's body is empty or has begun to arrive. One write may then carry head and body.
+func (x *exchange) canSendHeadWithBody(r *http.Response) bool {
+	if r.ContentLength < 0 || x.duplex && x.body.unfinished() { // The length is unknown, or the client is still uploading.
 		return false
 	}
 	return r.ContentLength == 0 || !x.endpoint.bodyMayBePending.Load()
@@ -78,7 +77,8 @@ func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	h, edits := r.Out.Header, x.outgoing.Edits
 	mustNotPass := func(name string, _ []string) bool { return !x.client.Passes(name) }
 	maps.DeleteFunc(h, mustNotPass)
-	maps.DeleteFunc(r.Out.Trailer, func(name string, _ []string) bool { return forwarded.Reserved(name) || edits.Replace(name) })
+	isReservedOrReplaced := func(name string, _ []string) bool { return forwarded.Reserved(name) || edits.Replace(name) }
+	maps.DeleteFunc(r.Out.Trailer, isReservedOrReplaced)
 	scheme, host := x.client.Scheme(), r.In.Host
 	if viaTrustedBalancer := x.client.Forwarded(); viaTrustedBalancer {
 		scheme, host = cmp.Or(r.In.Header.Get("X-Forwarded-Proto"), scheme), cmp.Or(r.In.Header.Get("X-Forwarded-Host"), host)

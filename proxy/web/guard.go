@@ -10,9 +10,9 @@ import (
 
 // These texts say in the log where a panic has happened.
 const (
-	inConnection = "an HTTP connection"
-	inRequest    = "an HTTP request"
-	inEndpoint   = "a connection to an HTTP endpoint"
+	connectionPanicLabel = "an HTTP connection"
+	requestPanicLabel    = "an HTTP request"
+	endpointPanicLabel   = "a connection to an HTTP endpoint"
 )
 
 // guardedIO returns the results of f, or [panics.ErrRecovered] after a panic, which closes the connection.
@@ -25,7 +25,7 @@ func (c *Conn) guardedIO(f func() (int, error)) (n int, err error) {
 
 // guardAgainstPanic calls f. If f panics, it closes the connection and returns false.
 func (c *Conn) guardAgainstPanic(f func()) bool {
-	if c.server.guard.Run(inConnection, f) {
+	if c.server.guard.Run(connectionPanicLabel, f) {
 		return true
 	}
 	c.Close(relay.InternalError)

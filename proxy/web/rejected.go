@@ -34,8 +34,8 @@ func (c *Conn) logRejections(p []byte) {
 		return
 	}
 	c.mu.Lock()
-	fromNetHTTP := !c.requestNoticed
-	c.requestNoticed = true // Log a rejection only once.
+	fromNetHTTP := !c.handledOrLogged
+	c.handledOrLogged = true // Log a rejection only once.
 	c.mu.Unlock()
 	if !fromNetHTTP {
 		return
@@ -93,8 +93,8 @@ func isRejection(status int) bool {
 	return status == http.StatusBadRequest || status == http.StatusRequestHeaderFieldsTooLarge
 }
 
-// expectOwnStatus announces the handler's status, so that the watcher does not take it for a rejection by net/http. w may be nil.
-func (w *frameWatcher) expectOwnStatus(status int) {
+// expectHandlerStatus announces the handler's status, so that the watcher does not take it for a rejection by net/http. w may be nil.
+func (w *frameWatcher) expectHandlerStatus(status int) {
 	if w != nil && isRejection(status) {
 		w.expected.Add(1)
 	}

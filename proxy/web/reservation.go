@@ -9,9 +9,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// Each HTTP request is charged to a memory budget, and refused if it does not fit. The budget measures the process's memory to learn what
-// is free, but a buffer shows there only once data has filled it. So besides its charge, a request reserves the memory for its empty
-// buffers. It ends the reservation when they are filled, or are no longer needed.
+// Each HTTP request is charged to a memory budget. The budget soon replaces that estimate with a measurement of the process's memory, where
+// a buffer shows only once data has filled it. So a request also reserves (sets aside) the memory for its empty buffers, until they are
+// filled or no longer needed.
 
 const (
 	// recordSize is the payload of a full TLS record.
@@ -45,7 +45,7 @@ func (x *exchange) bufferSizes() bufferSizes {
 	}
 	s := bufferSizes{body: min(length, copySize), response: copySize}
 	if x.conn.client.HTTP2 { // net/http buffers a frame, and body bytes that the endpoint has not taken; see uploads.go.
-		s.read, s.body = min(length, maxFrameSize), s.body+min(length, prepaidUpload)
+		s.read, s.body = min(length, maxFrameSize), s.body+min(length, initialUploadCharge)
 	}
 	if x.client.Secure() {
 		s.read += 4 * min(length, recordSize) // Three copies of a record (read, collected, decrypted), plus slack.
@@ -54,14 +54,14 @@ func (x *exchange) bufferSizes() bufferSizes {
 	return s
 }
 
-// adjustChargeForUpgrade is called when the connection becomes a WebSocket. It returns the response buffer's memory to the budget, because
-// [upgradedBody.copy] accounts for its own buffers. That method does not account for the TLS buffers, so they are reserved here.
+// adjustChargeForUpgrade is called when the connection becomes a WebSocket. It releases the response buffer's charge, because
+// [upgradedBody.copy] charges its large buffer itself. The TLS buffers still need a reservation.
 func (x *exchange) adjustChargeForUpgrade() {
 	b := x.conn.server.budget
 	x.reduceChargeBy(copySize)
 	x.responseReservation.clear(b)
 	if x.client.Secure() {
-		x.bodyReservation.set(b, 2*recordSize) // Reuse the field for the TLS buffers.
+		x.bodyReservation.set(b, 2*recordSize) // The field now stands for the TLS buffers.
 	}
 }
 

@@ -81,7 +81,7 @@ func (s *Server) newHTTP(settings *Settings) *http.Server {
 		ErrorLog:  s.errorLog,
 		ConnState: func(c net.Conn, state http.ConnState) { c.(*wire).stateChanged(state) },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return context.WithValue(ctx, connKey{}, c.(*wire).parent) // Serve has wrapped c; parent is the *Conn.
+			return context.WithValue(ctx, connKey{}, c.(*wire).parent)
 		},
 	}
 }

@@ -15,11 +15,11 @@ import (
 // and HTTP/2.
 //
 // The timer pauses between the end of the request and the head of the response, because response_timeout limits that wait. The timer never
-// runs before watch or after stop.
+// runs before cancelOnStall or after stop.
 type stall struct {
 	mu            sync.Mutex
 	timeout       time.Duration
-	control       *http.ResponseController // Nil before watch and after stop. net/http forbids its use after the handler.
+	control       *http.ResponseController // Nil before cancelOnStall and after stop. net/http forbids its use after the handler.
 	cancel        context.CancelFunc
 	timer         *time.Timer
 	running       bool // The timer is running.
@@ -37,8 +37,8 @@ const (
 	writing
 )
 
-// watch enables the timeout. When the request stalls, cancel is called to end the request to the endpoint.
-func (s *stall) watch(w http.ResponseWriter, timeout time.Duration, cancel context.CancelFunc) {
+// cancelOnStall enables the timeout. When the request stalls, cancel is called to end the request to the endpoint.
+func (s *stall) cancelOnStall(w http.ResponseWriter, timeout time.Duration, cancel context.CancelFunc) {
 	s.control, s.timeout, s.cancel = http.NewResponseController(w), timeout, cancel
 }
 

@@ -52,7 +52,7 @@ func (g *streamGate) throttle(p []byte) {
 			g.lastStream = stream
 			g.acquireToken()
 		case kind == http2.FrameData:
-			g.uploads.await(length)
+			g.uploads.waitAndCharge(length)
 		}
 		g.header, g.skip = g.header[:0], length
 	}
@@ -81,7 +81,6 @@ func (g *streamGate) acquireToken() {
 	}
 }
 
-// releaseToken returns false if no token was held.
 func (g *streamGate) releaseToken() bool {
 	select {
 	case <-g.uncharged:
@@ -97,7 +96,8 @@ func (g *streamGate) handlerStarted() {
 	}
 }
 
-func (g *streamGate) handlerChargedOrEnded() {
+// allowNextRequest is called when a handler has charged its request, or ends uncharged.
+func (g *streamGate) allowNextRequest() {
 	if g != nil {
 		g.handlers.Add(-1)
 		g.releaseToken()

@@ -12,9 +12,9 @@ import (
 // budget. Its size is derived from the frames: DATA frames fill it, and net/http sends a WINDOW_UPDATE for the bytes that have left it.
 
 const (
-	// prepaidUpload is the part of the buffer that is charged with the request, so that uploads continue even if the budget is full. It
-	// must exceed a frame plus the 4 KiB that net/http collects before it sends a WINDOW_UPDATE.
-	prepaidUpload = maxFrameSize + 8<<10
+	// initialUploadCharge is the part of the buffer that is charged with the request, so that uploads continue even if the budget is full.
+	// It must exceed a frame plus the 4 KiB that net/http collects before it sends a WINDOW_UPDATE.
+	initialUploadCharge = maxFrameSize + 8<<10
 	// uploadRetry is how often a connection that waits asks the budget again.
 	uploadRetry = 250 * time.Millisecond
 )
@@ -22,10 +22,10 @@ const (
 // uploads tracks the buffered request bodies of one connection.
 type uploads struct {
 	budget *budget.Budget
-	wake   chan struct{} // Wakes await when fewer bytes are buffered, or the connection is closed.
+	wake   chan struct{} // Wakes waitAndCharge when fewer bytes are buffered, or the connection is closed.
 
 	mu           sync.Mutex
-	readBuffers  reservation // For the frame and TLS buffers, which count as free memory until a body fills them.
+	readBuffers  reservation
 	buffered     int64
 	windowOpened bool // The first WINDOW_UPDATE was sent. It only sets the window's size, and frees nothing.
 	closed       bool
@@ -35,6 +35,7 @@ func newUploads(b *budget.Budget) *uploads {
 	return &uploads{budget: b, wake: make(chan struct{}, 1)}
 }
 
+// reserveReadBuffers keeps at least n bytes back for the frame and TLS buffers. The budget's measurements miss them until they are filled.
 func (u *uploads) reserveReadBuffers(n int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -50,10 +51,10 @@ func (u *uploads) endReservation() {
 	}
 }
 
-// await is called before net/http gets a DATA frame of n bytes. It waits until they fit into the budget.
-func (u *uploads) await(n int) {
+// waitAndCharge is called before net/http gets a DATA frame of n bytes.
+func (u *uploads) waitAndCharge(n int) {
 	if fillsReadBuffers := n >= bulkSize; fillsReadBuffers {
-		u.endReservation()
+		u.endReservation() // Measurements will include them.
 	}
 	if u.tryCharge(n) {
 		return
@@ -111,4 +112,4 @@ func (u *uploads) shrinkTo(buffered int64) {
 	beat.Wake(u.wake)
 }
 
-func uploadCost(buffered int64) int64 { return max(buffered-prepaidUpload, 0) }
+func uploadCost(buffered int64) int64 { return max(buffered-initialUploadCharge, 0) }

@@ -27,6 +27,8 @@ const (
 	maxIdleConns = 1024
 	// expectContinueTimeout is how long a request with "Expect: 100-continue" waits for the endpoint before its body is sent.
 	expectContinueTimeout = time.Second
+
+	noProxyHeader = 0 // Dialer.Proxy is the PROXY protocol's version.
 )
 
 // UpstreamSettings say how endpoints are reached. They apply to later requests.
@@ -58,7 +60,7 @@ func (u *Upstream) Configure(s UpstreamSettings) {
 	t.http = &http.Transport{
 		DialContext:           t.dial,
 		DisableCompression:    true, // pass on what the endpoint sends
-		DisableKeepAlives:     s.Dialer.Proxy != 0,
+		DisableKeepAlives:     s.Dialer.Proxy != noProxyHeader,
 		MaxIdleConnsPerHost:   maxIdleConns,
 		IdleConnTimeout:       idleConnTimeout,
 		ResponseHeaderTimeout: s.AnswerTimeout,
@@ -90,7 +92,7 @@ type attempt struct {
 func (t *transport) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	a := ctx.Value(attemptKey{}).(*attempt)
 	var proxyHeader []byte
-	if t.Dialer.Proxy != 0 {
+	if t.Dialer.Proxy != noProxyHeader {
 		x := a.exchange
 		if !x.conn.guardAgainstPanic(func() { proxyHeader = x.client.AppendProxyHeader(nil, t.Dialer.Proxy) }) {
 			return nil, &dialError{panics.ErrRecovered}
@@ -135,7 +137,7 @@ func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// endpointNotToBlame is the outcome of a failure that does not count against the endpoint's health.
+// Despite its name, balancer.Broken is neutral: it does not count against the endpoint's health.
 const endpointNotToBlame = balancer.Broken
 
 // abandonEndpoint ends the lease on the endpoint after a panic of the handler. Closing the response body normally ends it, but
@@ -164,7 +166,7 @@ func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*ht
 	ctx := context.WithValue(r.Context(), attemptKey{}, a)
 	out := r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
 		x.endpoint = got.Conn.(*endpointConn)
-		x.endpoint.markUnanswered(r.Context()) // Until the response begins, a close may reset the connection.
+		x.endpoint.markUnanswered(r.Context()) // Lets endpointConn.Close abort the request with a TCP reset.
 	}}))
 	to := *r.URL
 	to.Host = lease.Addr()

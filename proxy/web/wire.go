@@ -11,8 +11,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// wire wraps a client's net.Conn for net/http, so that its [Conn] sees every read and write. It counts bytes, applies the idle timeout and
-// the memory budget, logs the requests that net/http rejects, and recovers panics.
+// wire wraps a client's net.Conn for net/http. It counts bytes for parent, applies the idle timeout and the memory budget, logs the
+// requests that net/http rejects, and recovers panics.
 type wire struct {
 	net.Conn
 	parent *Conn
@@ -39,8 +39,8 @@ func (w *wire) read(p []byte) (int, error) {
 			if c.received(n); !c.chargeIfRequestHead(n) {
 				return 0, c.refuseHead()
 			}
-			c.streamGate.throttle(p[:n])
-		case !dial.IsTimeout(err): // The remaining cases are timeouts.
+			c.streamGate.throttle(p[:n]) // Slows down HTTP/2 floods.
+		case !dial.IsTimeout(err): // Only timeouts need handling.
 		case !upgraded:
 			c.timedOut()
 		case time.Since(time.Unix(0, c.lastActive.Load())) < c.idleTimeout:
@@ -54,7 +54,7 @@ func (w *wire) read(p []byte) (int, error) {
 
 func (w *wire) write(p []byte) (int, error) {
 	c := w.parent
-	c.logRejections(p)
+	c.logRejections(p) // Looks for net/http's own error responses.
 	w.limitWrite()
 	n, err := w.Conn.Write(p)
 	if err != nil || n < len(p) {
@@ -124,9 +124,9 @@ func (c *Conn) touch() {
 // nothing during a request, because net/http then uses deadlines to interrupt reads.
 func (c *Conn) timedOut() {
 	c.mu.Lock()
-	awaitsRequest := c.state == http.StateNew || c.state == http.StateIdle
-	headIncomplete := awaitsRequest && !c.idle && !c.client.HTTP2 && !c.requestNoticed
-	c.requestNoticed = c.requestNoticed || headIncomplete // net/http answers a partial line with 400, which must not be logged as well.
+	awaitsRequest := c.state == http.StateNew || c.state == http.StateIdle // Unlike c.idle, StateIdle outlasts a request's first bytes.
+	headIncomplete := awaitsRequest && !c.idle && !c.client.HTTP2 && !c.handledOrLogged
+	c.handledOrLogged = c.handledOrLogged || headIncomplete // net/http answers a partial line with 400, which must not be logged as well.
 	c.mu.Unlock()
 	if awaitsRequest {
 		c.setReason(relay.IdleTimeout)
