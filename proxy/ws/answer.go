@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
-// This file has the HTTP responses of the WebSocket handshake: it writes the response to a client, and checks the response of an endpoint.
+// This file is mainly about the HTTP responses of the WebSocket handshake: it writes mqedge's response, and checks an endpoint's.
 
 // maxResponseHead limits the head of an endpoint's response, in bytes.
 const maxResponseHead = 16 << 10

@@ -52,9 +52,9 @@ func (d *Decoder) Rewrite(dst, p []byte, edit func(payload []byte) []byte) []byt
 	return append(dst, p...)
 }
 
-// next consumes the start of p, and returns the rest. If that is message data, next appends it to payload. Otherwise it consumes one byte
-// of a header or a control frame. controlFrame is the control frame that this byte completes, if any; it is valid until the next call.
-func (d *Decoder) next(payload, p []byte) (_, controlFrame, rest []byte) {
+// next consumes the start of p. If p starts with message data, next appends that data to payload. Otherwise it consumes one byte of a
+// header or a control frame. controlFrame is the control frame that this byte completes, if any; it is valid until the next call.
+func (d *Decoder) next(payload, p []byte) (newPayload, controlFrame, rest []byte) {
 	f := &d.frames
 	if f.messageLeft() > 0 {
 		payload, rest = f.appendPayload(payload, p)
@@ -87,9 +87,9 @@ func (d *Decoder) appendPong(dst, ping []byte) []byte {
 	return appendServerPong(dst, data)
 }
 
-// Remainder returns the bytes to send before switching from decoding to forwarding unchanged, even in the middle of a frame. The receiver
-// has so far got the payload in complete messages. So it needs a new header for the rest of the current message, and any incomplete header
-// or control frame.
+// Remainder returns the bytes to send to the peer when the caller stops decoding and starts forwarding frames unchanged. So far, the caller
+// has sent the payload in complete messages of its own. So the result is a new frame header for the rest of the current message, if any,
+// followed by any incomplete header or control frame.
 func (d *Decoder) Remainder() []byte {
 	f := &d.frames
 	if f.stopped() {
@@ -97,7 +97,7 @@ func (d *Decoder) Remainder() []byte {
 	}
 	firstByte := byte(opBinary)
 	payloadLeft, moreFragments := f.left, f.flags&messageOpen != 0
-	if len(d.partial) > 0 {
+	if len(d.partial) > 0 { // Within a message, an empty first fragment makes the next continuation frame valid.
 		payloadLeft, moreFragments = 0, d.wasInMessage
 	}
 	if !moreFragments {
@@ -110,12 +110,12 @@ func (d *Decoder) Remainder() []byte {
 	for i := range key { // Rotate the key, so that it fits the next byte of the payload.
 		key[i] = f.key[(int(f.keyIndex)+i)&3]
 	}
-	h := appendClientHeader(nil, firstByte, payloadLeft, key)
-	if f.flags&sentByClient == 0 {
-		h = h[:len(h)-len(key)]
-		h[1] &^= maskBit
+	header := appendClientHeader(nil, firstByte, payloadLeft, key)
+	if f.flags&sentByClient == 0 { // A server's header has no mask.
+		header = header[:len(header)-len(key)]
+		header[1] &^= maskBit
 	}
-	return append(h, d.partial...)
+	return append(header, d.partial...)
 }
 
 // AppendClientFrame appends a masked binary frame, as a client sends it.

@@ -19,6 +19,6 @@
 // subprotocol that it offers, if it offers any. Endpoints are offered mqtt, which every broker must support (MQTT 5.0 section 6). A frame
 // that breaks the rules of WebSocket or MQTT ends the connection before an endpoint gets that frame.
 //
-// All reads are limited in size but not in time, so the caller must set a deadline. The package knows nothing of sockets, endpoints or
+// All reads are limited in size but not in time, so the caller must set a deadline. The package opens no sockets and reads no
 // configuration.
 package ws

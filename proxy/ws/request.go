@@ -13,15 +13,15 @@ const forwardedPort = "X-Forwarded-Port"
 // Request is a template of the WebSocket request for an endpoint, kept for connecting the client to another endpoint later. It lacks the
 // Sec-WebSocket-Key and the client's address, so many clients have equal templates. It may contain secrets.
 //
-// An upgrade of mqedge passes this struct to the next process, which may have another version. So struct fields may only be added.
+// mqedge passes this struct to its next process, which may have another version. So fields may only be added.
 type Request struct {
-	Head, Tail    string // the text before and after the missing headers
+	Head, Tail    string // the text before and after the headers that AppendRequest fills in
 	Address, Port bool   // whether the client's address and port are sent
 }
 
 // Request returns what is needed to repeat [Upgrade.AppendRequest] later.
 func (u *Upgrade) Request() Request {
-	r := u.addressFields()
+	r := u.middleTemplate()
 	r.Head, r.Tail = string(u.appendHead(nil)), string(u.appendTail(nil))
 	return r
 }
@@ -30,7 +30,7 @@ func (u *Upgrade) Request() Request {
 // X-Forwarded-Port are set to the client's address and port, if known. The values that the client has sent are removed, because EMQX takes
 // them for the client's address if there is no PROXY header.
 func (u *Upgrade) AppendRequest(dst []byte, key string, client netip.AddrPort) []byte {
-	middle := u.addressFields() // Without Head and Tail, it appends only the headers between them.
+	middle := u.middleTemplate()
 	dst = u.appendHead(dst)
 	dst = middle.AppendRequest(dst, key, client)
 	return u.appendTail(dst)
@@ -49,11 +49,12 @@ func (r Request) AppendRequest(dst []byte, key string, client netip.AddrPort) []
 	return append(dst, r.Tail...)
 }
 
-func (u *Upgrade) addressFields() Request {
+// middleTemplate returns a Request without Head and Tail.
+func (u *Upgrade) middleTemplate() Request {
 	return Request{Address: !u.isOverridden(forwarded.For), Port: !u.isOverridden(forwardedPort)}
 }
 
-// isOverridden reports whether the configuration replaces or removes a header.
+// isOverridden reports whether the configuration replaces or removes a header. Edits.Replace changes nothing.
 func (u *Upgrade) isOverridden(name string) bool { return u.edits.Replace(name) }
 
 func (u *Upgrade) appendHead(dst []byte) []byte {

@@ -54,11 +54,11 @@ func refused(status int, format string, args ...any) error {
 //
 // A GET, HEAD or OPTIONS of healthPath returns [ErrHealthCheck], unless it is a WebSocket handshake. An empty healthPath disables that.
 func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, error) {
-	h, rest, err := readHead(r, limit, func(line []byte, whole bool) error {
-		if whole && isHealthCheck(string(line), healthPath) {
+	h, rest, err := readHead(r, limit, func(line []byte, lineComplete bool) error {
+		if lineComplete && isHealthCheck(string(line), healthPath) {
 			return nil
 		}
-		return checkRequestLine(line, whole)
+		return checkRequestLine(line, lineComplete)
 	})
 	switch err.(type) {
 	case nil:
@@ -72,7 +72,8 @@ func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, er
 	if isHealthCheck(h.startLine, healthPath) && (!h.listContains("Upgrade", "websocket") || !h.has("Sec-WebSocket-Key")) {
 		return Upgrade{}, nil, ErrHealthCheck
 	}
-	if err := checkRequestLine([]byte(h.startLine), true); err != nil { // The check above has skipped an upgrade at healthPath.
+	const lineComplete = true
+	if err := checkRequestLine([]byte(h.startLine), lineComplete); err != nil { // The check above has skipped an upgrade at healthPath.
 		return Upgrade{}, nil, err
 	}
 	u, err := h.upgrade()
@@ -83,7 +84,7 @@ func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, er
 }
 
 // checkRequestLine refuses everything but a GET of HTTP/1, as early as possible.
-func checkRequestLine(line []byte, whole bool) error {
+func checkRequestLine(line []byte, lineComplete bool) error {
 	for i, c := range line { // The method must consist of at most 16 capital letters.
 		if c == ' ' && i > 0 {
 			break
@@ -92,7 +93,7 @@ func checkRequestLine(line []byte, whole bool) error {
 			return refused(http.StatusBadRequest, "not an HTTP request: %w", guessClientProtocol(line))
 		}
 	}
-	if !whole {
+	if !lineComplete {
 		return nil
 	}
 	parts := strings.Split(string(line), " ")
