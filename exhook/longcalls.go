@@ -61,7 +61,9 @@ func (l *longCall) Info() served.Info {
 // Traits returns no attributes. Commands that kick or block a client match its connection instead, and closing that ends the call.
 func (l *longCall) Traits() group.Client { return group.Client{} }
 
-func (l *longCall) Destination() (upstream string, routedByShare bool) { return l.list.upstream, false }
+func (l *longCall) Destination() (upstream string, matchedPercentRoute bool) {
+	return l.list.upstream, false
+}
 
 func (l *longCall) Misplaced() bool { return false }
 

@@ -159,10 +159,10 @@ func TestTheDestinationFollowsTheCurrentSettings(t *testing.T) {
 	for _, c := range r.open(t, 2) {
 		byID[c.Info().ClientID] = c
 	}
-	want := func(when, id, upstream string, routedByShare bool) {
+	want := func(when, id, upstream string, matchedPercentRoute bool) {
 		t.Helper()
-		if got, shared := byID[id].Destination(); got != upstream || shared != routedByShare {
-			t.Errorf("%s: %s goes to %q, by share %v; want %q, %v", when, id, got, shared, upstream, routedByShare)
+		if got, shared := byID[id].Destination(); got != upstream || shared != matchedPercentRoute {
+			t.Errorf("%s: %s goes to %q, by share %v; want %q, %v", when, id, got, shared, upstream, matchedPercentRoute)
 		}
 	}
 	want("without routes", "d-1", "old", false)

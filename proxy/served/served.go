@@ -22,9 +22,9 @@ type Conn interface {
 	// Destination returns the upstream that the client would reach if it reconnected now. That is empty if the client would be refused, if
 	// its listener has been removed, or if Info has no upstream.
 	//
-	// routedByShare says that the client meets, or once met, the conditions of a route for a percentage of the clients. A reroute uses it
-	// to select clients.
-	Destination() (upstream string, routedByShare bool)
+	// matchedPercentRoute says that the client meets, or once met, the conditions of a route for a percentage of the clients. A reroute
+	// uses it to select clients.
+	Destination() (upstream string, matchedPercentRoute bool)
 	// Misplaced reports whether a rebalance may move the client. Some balancing policies, such as hashing, prefer one endpoint for a client.
 	// Then it is true if that endpoint is another one and has capacity. Under other policies, it is true for any connection with an endpoint.
 	Misplaced() bool
