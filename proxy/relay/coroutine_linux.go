@@ -109,7 +109,7 @@ func (co *coroutine) end() {
 	if cost := setupCost(co.received); cost > 0 {
 		l.relay.budget.Release(budget.Connection, budget.Amount{Memory: cost})
 	}
-	co.received = 0
+	co.received, co.discarding = 0, false
 	l.coroutines--
 	l.setups.Add(-1)               // also counts setups that have no coroutine yet
 	l.relay.budget.AddStarting(-1) // Relay.Go has incremented this and relay.active

@@ -252,3 +252,30 @@ func TestALargeFirstMessageIsChargedUntilTheSetupEnds(t *testing.T) {
 		untilInLoop(t, r, "nothing is charged", func() bool { return r.budget.Stats()[budget.Connection].Held.Memory == 0 })
 	}
 }
+
+// A lingering setup discards its input without a charge. The next connection reuses its coroutine, and must be charged again.
+func TestAFirstMessageIsChargedAfterAnotherSetupHasLingered(t *testing.T) {
+	t.Parallel()
+	r := runningLoop(t)
+	leave(t, r, 100<<10)
+	lingered, read := make(chan struct{}), make(chan error, 1)
+	first := true
+	addr, stop := serveInCoroutines(t, r, func(c *Conn) {
+		defer c.Close()
+		if first {
+			first = false
+			Linger(c)
+			close(lingered) // The loop ends this setup before it accepts another connection.
+			return
+		}
+		_, err := io.ReadFull(c, make([]byte, 64<<10))
+		read <- err
+	})
+	defer stop()
+	dialled(t, addr).Close()
+	<-lingered
+	dialled(t, addr).Write(make([]byte, 64<<10))
+	if err := <-read; err != budget.ErrUsedUp {
+		t.Errorf("got %v, want %v", err, budget.ErrUsedUp)
+	}
+}
