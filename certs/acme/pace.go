@@ -98,13 +98,14 @@ func (c *Certificate) orderPauseEnd(current *bundle) time.Time {
 		expires = current.leaf.NotAfter
 	}
 	retryRequested := s.Failed && c.retryRequestedAt.After(s.Last)
-	certificateDeleted := !s.Failed && current == nil
+	certificateDeleted := !s.Failed && current == nil                                            // The last order succeeded, so its certificate was removed.
 	operatorWaits := retryRequested || certificateDeleted || c.replacementCutoff().After(s.Last) // See [replaceFile].
 	return s.next(expires, operatorWaits)
 }
 
-// countRepeat counts an order that the ACME library repeats by itself, with another challenge type or after a server error. It does so only
-// within burstTime of a series' first order. Otherwise a long series would forbid all repeats, leaving challenge types untried.
+// countRepeat counts an order that the ACME library repeats by itself, with another challenge type or after a server error. Repeats are
+// counted and limited only within burstTime of a series' first order. Otherwise a long series would forbid all repeats, leaving challenge
+// types untried.
 func (c *Certificate) countRepeat() error {
 	now := time.Now()
 	switch {

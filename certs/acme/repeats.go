@@ -49,6 +49,7 @@ func (p *repeatCounter) admit() error {
 
 // replacementRejected reports whether "replaces" may be why the last order has failed. CAs do not agree on an error for that:
 // the test CA Pebble reports an unknown certificate as an internal error. So any error counts, unless the CA was unreachable or busy.
+// Status 400 matters only when this is called after acmez has given up, because admit lets a resend after 400 pass.
 func (p *repeatCounter) replacementRejected() bool {
 	switch p.status {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
