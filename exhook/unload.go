@@ -35,9 +35,9 @@ func (l *loader) handleProviderUnloaded(rpc *grpcrelay.Call, m hook.Method, name
 	if n == nil { // There are too many nodes, or the name is too long.
 		return
 	}
-	repeated := n.unloaded()
+	alreadyUnloaded := n.unloaded()
 	l.nodes.recordUnload(n, source)
-	if repeated {
+	if alreadyUnloaded {
 		return
 	}
 	now := time.Now()
