@@ -155,6 +155,8 @@ func (f *flow) drain() {
 	}
 }
 
+// checkGracefulDeadline handles the two timeouts of a graceful close. The first ends the wait for an open QoS 2 exchange, and the second
+// ends the wait for a packet boundary.
 func (p *portablePair) checkGracefulDeadline(nowTick int64) {
 	state := p.gracefulState
 	if state == nil {

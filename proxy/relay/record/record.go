@@ -128,7 +128,7 @@ func EndsInHandshake(suiteID uint16, handshakeSecret, written []byte) bool {
 // secrets of s. As a check, it decrypts last, the most recently received record, and reports whether that yields application data. If not,
 // s must not be used. Session tickets that arrive later are ignored.
 func (s *State) ContinueClient(received, sent uint64, last []byte) bool {
-	s.read.seq, s.write.seq, s.toleratesTickets = received-1, sent, true
+	s.read.seq, s.write.seq, s.toleratesTickets = received-1, sent, true // Decrypting last advances read.seq to received.
 	payload, _ := s.open(nil, last)
 	return len(payload) > 0
 }
