@@ -98,7 +98,8 @@ func (c *Certificate) orderPauseEnd(current *bundle) time.Time {
 		expires = current.leaf.NotAfter
 	}
 	retryRequested := s.Failed && c.retryRequestedAt.After(s.Last)
-	certificateDeleted := !s.Failed && current == nil                                            // The last order succeeded, so its certificate was removed.
+	// The last order succeeded, so its certificate was removed.
+	certificateDeleted := !s.Failed && current == nil
 	operatorWaits := retryRequested || certificateDeleted || c.replacementCutoff().After(s.Last) // See [replaceFile].
 	return s.next(expires, operatorWaits)
 }
