@@ -98,7 +98,7 @@ func (c *Certificate) orderPauseEnd(current *bundle) time.Time {
 		expires = current.leaf.NotAfter
 	}
 	retryRequested := s.Failed && c.retryRequestedAt.After(s.Last)
-	// The last order succeeded, so its certificate was removed.
+	// Without a failed order, a missing certificate was either removed or never ordered. In the second case there is no pause anyway.
 	certificateDeleted := !s.Failed && current == nil
 	operatorWaits := retryRequested || certificateDeleted || c.replacementCutoff().After(s.Last) // See [replaceFile].
 	return s.next(expires, operatorWaits)
