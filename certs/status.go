@@ -41,7 +41,7 @@ type CertificateStatus struct {
 	KeyType   string    `json:"key_type"`
 
 	ChainNotAfter time.Time `json:"chain_not_after,omitzero"` // the earliest end of the leaf and of the certificates that are sent with it
-	Urgency       Urgency   `json:"urgency"`                  // of the most pressing expiry in the chain
+	Urgency       Urgency   `json:"urgency"`                  // the urgency of the most pressing expiry in the chain
 }
 
 // CRLStatus describes one list of the CRL file.
