@@ -19,7 +19,7 @@ type connectionLimit struct {
 	waiting atomic.Int64 // The length of queue. It lets release skip the lock while the queue is empty.
 
 	mu    sync.Mutex
-	queue list.List // of *relay.Conn
+	queue list.List // holds *relay.Conn
 }
 
 // configure applies a limit, also to the connections that wait.

@@ -41,8 +41,8 @@ type Listener struct {
 	connectPacer   *pacer       // for ConnectRate
 	handshakePacer *pacer       // for FullHandshakes
 	numRefusing    atomic.Int32 // connections over a limit that are being refused; see maxRefusing
-	setups         sync.Pool    // of *setup
-	logRecords     sync.Pool    // of *pooledRecord
+	setups         sync.Pool    // holds *setup
+	logRecords     sync.Pool    // holds *pooledRecord
 	sharedTLS      tlsExtras    // TLS details that many clients have in common
 	web            *web.Server  // for HTTP
 

@@ -11,7 +11,7 @@ import (
 // A device that makes up a client id for each attempt could push out all other entries. So if one address has more than a quarter of the
 // entries, its oldest entry is dropped instead. The threshold is high because many devices behind a NAT also share an address.
 type evictionQueue struct {
-	entries   list.List // of *queuedEntry, the latest last
+	entries   list.List // holds *queuedEntry, the latest last
 	byAddress map[netip.Addr]*addressQueue
 	bySize    addressHeap
 }
@@ -23,7 +23,7 @@ type queuedEntry struct {
 }
 
 type addressQueue struct {
-	entries list.List // of *queuedEntry, the latest last; never empty
+	entries list.List // holds *queuedEntry, the latest last; never empty
 	index   int       // The position in the addressHeap.
 }
 
