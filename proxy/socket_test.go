@@ -14,7 +14,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testport"
-	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -44,46 +43,44 @@ func TestOneListenerServesTwoSockets(t *testing.T) {
 
 func TestASocketGetsAnotherListenerWithoutLosingAConnection(t *testing.T) {
 	t.Parallel()
-	const clients, each = 8, 40
+	const rounds, concurrentClients = 40, 8
 	e := newEndpoint(t, echo)
 	a := newRig(t, settings(TCP), e.addr)
 	b := newRig(t, settings(TCP), e.addr)
-	var all sync.WaitGroup
-	for range clients {
-		all.Go(func() {
-			for range each {
-				c, err := net.Dial("tcp", a.addr)
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				fmt.Fprint(c, "hello")
-				got := make([]byte, 5)
-				if _, err := io.ReadFull(c, got); err != nil {
-					t.Error(err)
-				}
-				c.Close()
-			}
-		})
-	}
-	done := make(chan struct{})
-	go func() { defer close(done); all.Wait() }()
-	for busy := true; busy; {
-		for _, r := range []*rig{b, a} {
-			a.socket.Assign(r.Listener)
-			seen := r.Stats().Accepted
-			testwait.Until(t, "a connection to its new owner", func() bool {
-				select {
-				case <-done:
-					busy = false
-				default:
-				}
-				return !busy || r.Stats().Accepted > seen
-			})
+	connectAndEcho := func() {
+		c, err := net.Dial("tcp", a.addr)
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		defer c.Close()
+		fmt.Fprint(c, "hello")
+		if _, err := io.ReadFull(c, make([]byte, len("hello"))); err != nil {
+			t.Error(err)
 		}
 	}
-	if na, nb := a.Stats().Accepted, b.Stats().Accepted; na+nb != clients*each || na == 0 || nb == 0 {
-		t.Errorf("%d and %d were accepted, want %d in all", na, nb, clients*each)
+
+	current, next := a, b
+	for round := range rounds {
+		// These clients race with Assign, so either listener may get them.
+		var clients sync.WaitGroup
+		for range concurrentClients {
+			clients.Go(connectAndEcho)
+		}
+		connectAndEcho() // This gives the other clients time to start before Assign.
+		a.socket.Assign(next.Listener)
+		clients.Wait()
+
+		before := next.Stats().Accepted
+		connectAndEcho()
+		if got := next.Stats().Accepted - before; got != 1 {
+			t.Fatalf("round %d: the new listener accepted %d connections, want 1", round, got)
+		}
+		current, next = next, current
+	}
+	const want = rounds * (concurrentClients + 2)
+	if got := a.Stats().Accepted + b.Stats().Accepted; got != want {
+		t.Errorf("%d connections were accepted, want %d", got, want)
 	}
 }
 
