@@ -161,7 +161,7 @@ func (c *catalog) put(w wireSet, now time.Time) bool {
 		}
 		return false
 	}
-	if w.age > c.lifetime(w.left) || !c.hasRoom(s, w.origin, len(w.announcements)) {
+	if w.age > c.lifetime(w.left) || !c.checkLimits(s, w.origin, len(w.announcements)) {
 		return false
 	}
 	announcements := make(map[endpointKey]announcement, len(w.announcements))
@@ -172,13 +172,15 @@ func (c *catalog) put(w wireSet, now time.Time) bool {
 	return true
 }
 
-// hasRoom reports whether a set fits within the limits. s is the known set of the origin, or nil.
-func (c *catalog) hasRoom(s *set, origin string, announcements int) bool {
-	before := 0
-	if s != nil {
-		before = len(s.announcements)
+// checkLimits reports whether a new set of origin fits into the catalog, and counts a refusal if it does not. old is the set that it would
+// replace, or nil.
+func (c *catalog) checkLimits(old *set, origin string, announcements int) bool {
+	total := c.announcements + announcements
+	if old != nil {
+		total -= len(old.announcements)
 	}
-	if s == nil && len(c.sets) >= maxSets || c.announcements-before+announcements > maxAllAnnouncements {
+	tooManySets := old == nil && len(c.sets) >= maxSets
+	if tooManySets || announcements > maxAnnouncements || total > maxAllAnnouncements {
 		c.refusals.add(refusedTooMany, "endpoints announced by "+origin)
 		return false
 	}
@@ -214,8 +216,7 @@ func (c *catalog) patch(d delta, now time.Time) (news, fetch bool) {
 			announcements[o.key()] = o
 		}
 	}
-	if len(announcements) > maxAnnouncements || !c.hasRoom(s, d.origin, len(announcements)) {
-		c.refusals.add(refusedTooMany, "endpoints announced by "+d.origin)
+	if !c.checkLimits(s, d.origin, len(announcements)) {
 		return false, false
 	}
 	c.replace(s, &set{origin: d.origin, seq: d.to, left: d.left, lastAlive: now, announcements: announcements})

@@ -122,7 +122,7 @@ func (sn *snapshots) restoreSets(now time.Time) {
 				restored.announcements[p] = announcement{o.Service, o.Addr, max(o.Weight, 1), o.Health, o.Tags, o.Facts}
 			}
 		}
-		if sn.catalog.hasRoom(nil, s.Origin, len(restored.announcements)) {
+		if sn.catalog.checkLimits(nil, s.Origin, len(restored.announcements)) {
 			sn.catalog.replace(nil, restored)
 		}
 	}
