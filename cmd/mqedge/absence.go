@@ -15,7 +15,7 @@ const (
 	maxAbsentUsage = "let this `PERCENT` of the drained clients, rounded up, stay absent after --return-timeout; " +
 		"they lose their sessions when the node stops"
 
-	// defaultMaxAbsent is the limit of rolling-restart. The limit of drain --wait is 0, because scripts rely on its released exit codes.
+	// defaultMaxAbsent is the limit of rolling-restart. The limit of drain --wait is 0, because scripts rely on its exit codes.
 	defaultMaxAbsent = 2 * onePercent
 )
 
@@ -55,8 +55,8 @@ func (a absence) share() string {
 	return numtext.Grouped(a.absent) + " of " + numtext.Grouped(a.clients)
 }
 
-// sufficientPercent returns the lowest limit in whole percent with which the absence is tolerable. Because limits are rounded up, that is
-// the first percentage that exceeds one client fewer.
+// sufficientPercent returns the lowest limit in whole percent with which the absence is tolerable. Limits are rounded up, so it suffices
+// to exceed the share of absent-1 clients: for 3 of 100, the result is 3, because 2 % allows only 2.
 func (a absence) sufficientPercent() int { return 100*(a.absent-1)/a.clients + 1 }
 
 // percentage is a flag for a share between 0 and 100 %. It counts hundredths of a percent, because with a float64, 7 % of 100 clients is

@@ -40,19 +40,20 @@ func (f *adminFlags) add(cmd *cobra.Command) {
 	cmd.MarkFlagFilename("config", "yaml", "yml")
 }
 
+// client returns a client for the admin API. Flags override the configuration file. With --admin, no default file is read.
 func (f *adminFlags) client() (*admin.Client, error) {
-	addr, token := strings.TrimSuffix(strings.TrimPrefix(f.addr, "http://"), "/"), "" // as copied from the dashboard
+	addr, token := strings.TrimSuffix(strings.TrimPrefix(f.addr, "http://"), "/"), "" // Accept the dashboard's URL too.
 	if _, err := strconv.Atoi(addr); err == nil || strings.Contains(addr, "/") {
 		return nil, &failure{exitUsage, fmt.Errorf("--admin %s: write HOST:PORT, such as %s", f.addr, configs.Default().Admin.Bind)}
 	}
 	var err error
 	switch {
 	case f.cmd.Flags().Changed("config"):
-		if addr, token, err = f.named(addr); err != nil {
+		if addr, token, err = f.fromNamedConfig(addr); err != nil {
 			return nil, &failure{exitUsage, err}
 		}
 	case !f.cmd.Flags().Changed("admin"):
-		addr, token = f.configured(firstConfig(localConfig, systemConfig))
+		addr, token = f.fromDefaultConfig(firstConfig(localConfig, systemConfig))
 	}
 	if f.tokenFile != "" {
 		if token, err = readToken(f.tokenFile); err != nil {
@@ -65,45 +66,45 @@ func (f *adminFlags) client() (*admin.Client, error) {
 	return c, nil
 }
 
-// configured returns the address and the token of a configuration file, which may be "". Nothing in the file can make it fail: it then
-// returns the default address, and no token.
-func (f *adminFlags) configured(file string) (addr, token string) {
+// fromDefaultConfig returns the admin address and the token from a default configuration file. If file is "" or cannot be used, it returns
+// the default address and no token.
+func (f *adminFlags) fromDefaultConfig(file string) (addr, token string) {
 	fallback := configs.Default().Admin.Bind
 	if file == "" {
 		return fallback, ""
 	}
-	section, err := adminSection(file)
-	f.origin = adminOrigin{file: file, unused: err}
+	section, err := trustedAdminSection(file)
+	f.origin = adminOrigin{file: file, fileErr: err}
 	if err != nil {
 		return fallback, ""
 	}
-	f.origin.ownAddr = section.Bind != fallback
-	return section.Bind, f.tokenOf(section)
+	f.origin.citeBind = section.Bind != fallback
+	return section.Bind, f.readableToken(section)
 }
 
-// tokenOf returns the best token of a configuration that this user can read, or "".
-func (f *adminFlags) tokenOf(section configs.Admin) (token string) {
+// readableToken returns the admin token if this user can read its file, or else the read-only token, or else "".
+func (f *adminFlags) readableToken(section configs.Admin) (token string) {
 	if section.TokenFile != "" {
 		token, f.origin.tokenErr = readConfiguredToken(section.TokenFile)
 	}
 	f.origin.hasToken = token != ""
 	if token == "" && section.ReadTokenFile != "" {
-		// This user may be allowed to look. If not, the error about the admin token explains the refusal.
+		// The error is dropped, because tokenErr already explains a refused request.
 		token, _ = readConfiguredToken(section.ReadTokenFile)
 	}
 	return token
 }
 
-// ask runs a request until Ctrl-C cancels it.
-func (f *adminFlags) ask(request func(context.Context, *admin.Client) error) error {
+// runRequest calls request with an admin client, and with a context that Ctrl-C cancels. The error is a [failure], which has an exit code.
+func (f *adminFlags) runRequest(request func(context.Context, *admin.Client) error) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	c, err := f.client()
 	if err == nil {
 		err = request(ctx, c)
 	}
-	if f, ok := errors.AsType[*failure](err); ok {
-		return f
+	if failed, ok := errors.AsType[*failure](err); ok {
+		return failed
 	}
 	if err == nil {
 		f.origin.noteDefaultAddress(f.cmd.ErrOrStderr())
@@ -112,15 +113,15 @@ func (f *adminFlags) ask(request func(context.Context, *admin.Client) error) err
 	return &failure{code: exitFailed, err: f.origin.explain(err)}
 }
 
-// adminSection returns the admin section of a default configuration file, if it describes an edge on this host. The user has not named the
-// file, and it decides which other file is sent to which address.
-func adminSection(file string) (configs.Admin, error) {
-	if file == localConfig && !isOwn(file) {
+// trustedAdminSection returns the admin section of a default configuration file. A planted ./mqedge.yaml could name any file as the token,
+// and have it sent to any address. So that file needs a trusted owner, and the address must be on this host.
+func trustedAdminSection(file string) (configs.Admin, error) {
+	if file == localConfig && !hasTrustedOwner(file) {
 		return configs.Admin{}, errors.New("the file belongs to another user")
 	}
-	section, _, known := configs.LoadAdmin(file)
-	if !known {
-		return configs.Admin{}, errMistake
+	section, _, bindKnown := configs.LoadAdmin(file)
+	if !bindKnown {
+		return configs.Admin{}, errAdminUnreadable
 	}
 	return section, checkAdminBind(section.Bind)
 }
@@ -139,8 +140,8 @@ func checkAdminBind(bind string) error {
 	return nil
 }
 
-// isOwn reports whether a file belongs to root, to the user, or to the user who has called sudo.
-func isOwn(file string) bool {
+// hasTrustedOwner reports whether a file belongs to root, to the user, or to the user who has called sudo.
+func hasTrustedOwner(file string) bool {
 	info, err := os.Lstat(file)
 	if err != nil {
 		return false
@@ -163,7 +164,7 @@ func isRemote(ip netip.Addr) bool {
 	return !hostaddr.IsOwn(ip.WithZone(""), hostaddr.All())
 }
 
-// readConfiguredToken is readToken for a file that the user has not named.
+// readConfiguredToken is like readToken, for a file that the configuration names. That file must be regular and not empty.
 func readConfiguredToken(file string) (string, error) {
 	if err := checkRegular(file); err != nil {
 		return "", err

@@ -46,7 +46,7 @@ func TestTheAddressAndTheTokenComeFromTheConfiguration(t *testing.T) {
 		must.Succeed(t, os.WriteFile(file, []byte(test.config), 0o600))
 		var f adminFlags
 		f.add(new(cobra.Command))
-		if addr, token := f.configured(file); addr != test.addr || token != test.token {
+		if addr, token := f.fromDefaultConfig(file); addr != test.addr || token != test.token {
 			t.Errorf("%s: got %s and %q, want %s and %q", test.config, addr, token, test.addr, test.token)
 		}
 	}

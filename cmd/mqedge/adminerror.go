@@ -12,16 +12,17 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
-// errMistake means that the admin section of a file cannot be read. [adminOrigin.cause] finds the reason.
-var errMistake = errors.New("it cannot be read: mqedge check shows why")
+// errAdminUnreadable means that the admin section of a file cannot be read. [adminOrigin.cause] finds the reason.
+var errAdminUnreadable = errors.New("it cannot be read: mqedge check shows why")
 
 var errAdminOff = errors.New("admin.bind is off")
 
-// adminOrigin says how a command has got its address and its token. The zero value means that no configuration file was involved.
+// adminOrigin records where a command got the admin address and the token, so that a failed request can be traced to a mistake in the
+// configuration file. The zero value means that no file was involved.
 type adminOrigin struct {
 	file     string
-	unused   error // Why nothing in the file is used.
-	ownAddr  bool  // The file has another address than the default, or the user has named the file.
+	fileErr  error // Why the file was ignored, or nil.
+	citeBind bool  // Errors say that the address comes from admin.bind. Set if the user passed -c, or if admin.bind differs from the default.
 	hasToken bool  // admin.token_file was read.
 	tokenErr error // Why the token file in the configuration cannot be used.
 
@@ -42,32 +43,36 @@ func (o adminOrigin) explain(err error) error {
 	return err
 }
 
-// noteDefaultAddress is for a request that has succeeded although the file cannot be read. It may have reached another mqedge on this host.
+// noteDefaultAddress prints a note after a successful request if the file was unreadable. The request then went to the default address,
+// where another mqedge may listen.
 func (o adminOrigin) noteDefaultAddress(w io.Writer) {
-	if errors.Is(o.unused, errMistake) {
+	if errors.Is(o.fileErr, errAdminUnreadable) {
 		fmt.Fprintf(w, "note: this is the mqedge at the default address %s, because %s cannot be used: %v\n",
-			configs.Default().Admin.Bind, o.file, o.cause(hidesAddress))
+			configs.Default().Admin.Bind, o.file, o.cause(mayAffectAddress))
 	}
 }
 
-// suggestsWrongAddress reports whether nothing has responded, or a program that is not mqedge.
+// suggestsWrongAddress reports whether the request got no response, or got one from a program other than mqedge.
 func suggestsWrongAddress(err error) bool {
 	_, unanswered := errors.AsType[*admin.UnansweredError](err)
 	return unanswered || errors.Is(err, admin.ErrOtherProgram)
 }
 
 func (o adminOrigin) explainAddress(err error) error {
-	if o.ownAddr {
+	if o.citeBind {
 		return fmt.Errorf("%w\nthe address is admin.bind in %s; if that has changed since the last reload, add --admin with the previous one", err, o.file)
 	}
-	if cause := o.cause(hidesAddress); cause != nil {
+	if cause := o.cause(mayAffectAddress); cause != nil {
 		return fmt.Errorf("%w\nthe default address was tried, because %s cannot be used: %w", err, o.file, cause)
 	}
 	return err
 }
 
+// explainToken explains an error that mentions the admin token. Either the edge has only rejected the request for lack of the right token,
+// or its response reports something else too, such as a failed reload.
 func (o adminOrigin) explainToken(err error) error {
-	if o.hasToken && admin.AsksForToken(err) {
+	isOnlyTokenRejection := admin.AsksForToken(err)
+	if o.hasToken && isOnlyTokenRejection {
 		return fmt.Errorf("%w\nthe edge has refused the token of admin.token_file in %s; if that key has changed since the last reload, pass the previous file",
 			err, o.file)
 	}
@@ -76,23 +81,23 @@ func (o adminOrigin) explainToken(err error) error {
 	}
 	cause := o.tokenErr
 	if cause == nil {
-		cause = o.cause(hidesAdmin)
+		cause = o.cause(mayAffectAdmin)
 	}
 	if cause == nil {
 		return err
 	}
 	cause = fmt.Errorf("cannot get the admin token from %s: %w", o.file, cause)
-	if admin.AsksForToken(err) {
+	if isOnlyTokenRejection {
 		return cause
 	}
 	return errors.Join(err, cause) // The response says more, such as all mistakes that a reload has found.
 }
 
-// cause returns why the file is not used, or its first relevant mistake, or nil. It checks the whole file, which can be slow, so it is
-// called only after something has failed.
+// cause returns why the file was ignored, or else its first relevant problem, or nil. It validates the whole file, which can be slow, so
+// call it only after something has failed.
 func (o adminOrigin) cause(relevant func(configs.Problem) bool) error {
-	if o.unused != nil && !errors.Is(o.unused, errMistake) {
-		return o.unused
+	if o.fileErr != nil && !errors.Is(o.fileErr, errAdminUnreadable) {
+		return o.fileErr
 	}
 	if err := checkRegular(o.file); err != nil {
 		return err
@@ -101,16 +106,17 @@ func (o adminOrigin) cause(relevant func(configs.Problem) bool) error {
 	if i := slices.IndexFunc(problems, relevant); i >= 0 {
 		return errors.New(admin.Printable(problems[i].String()))
 	}
-	return o.unused
+	return o.fileErr
 }
 
-func hidesAddress(p configs.Problem) bool {
-	return hidesAdmin(p) && p.Path != "admin.token_file" && p.Path != "admin.read_token_file"
+func mayAffectAddress(p configs.Problem) bool {
+	return mayAffectAdmin(p) && p.Path != "admin.token_file" && p.Path != "admin.read_token_file"
 }
 
-// hidesAdmin reports whether a problem concerns the whole file, its admin section, or a key that may be a misspelt or misplaced part of
-// that section. Others say nothing about a failed request: a user without the service's variables and keys always has some.
-func hidesAdmin(p configs.Problem) bool {
+// mayAffectAdmin reports whether a problem concerns the whole file, its admin section, or a key that may be a misspelt or misplaced part of
+// that section. Other problems do not explain a failed request. They are normal for a user who lacks the service's environment variables
+// or cannot read its private keys.
+func mayAffectAdmin(p configs.Problem) bool {
 	if p.Warning {
 		return false
 	}
@@ -118,9 +124,11 @@ func hidesAdmin(p configs.Problem) bool {
 	if section == "" || section == "admin" {
 		return true
 	}
-	mayBeAdmin := p.Path == section || strings.HasSuffix(p.Path, ".admin")
-	_, unknown := configs.Keys().Find(p.Path)
-	return mayBeAdmin && unknown != nil
+	isTopLevelKey := p.Path == section // It may be a typo such as "admn", or an unindented "bind".
+	isNestedAdmin := strings.HasSuffix(p.Path, ".admin")
+	_, err := configs.Keys().Find(p.Path)
+	isUnknownKey := err != nil
+	return isUnknownKey && (isTopLevelKey || isNestedAdmin)
 }
 
 // checkRegular returns an error for a file that exists and is not regular. Reading a pipe could block.

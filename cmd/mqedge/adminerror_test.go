@@ -37,7 +37,7 @@ func statusError(t *testing.T, addr string) error {
 // explained returns what a command with this configuration file says about an error.
 func explained(file string, err error) string {
 	var f adminFlags
-	f.configured(file)
+	f.fromDefaultConfig(file)
 	return f.origin.explain(err).Error()
 }
 
@@ -133,7 +133,7 @@ func TestACommandThatSucceedsAtTheDefaultAddressSaysWhyItWentThere(t *testing.T)
 		var out strings.Builder
 		f := adminFlags{cmd: newRoot()}
 		f.cmd.SetErr(&out)
-		must.Succeed(t, f.ask(func(context.Context, *admin.Client) error { return nil }))
+		must.Succeed(t, f.runRequest(func(context.Context, *admin.Client) error { return nil }))
 		if strings.Contains(out.String(), "mqedge.yaml:") != noted {
 			t.Errorf("with %q, the command says %q", config, &out)
 		}
@@ -144,7 +144,7 @@ func TestAChangeWithTheReadTokenSaysWhyTheOtherWasNotUsed(t *testing.T) {
 	c := admin.NewClient(startProtected(t))
 	writeLocalConfig(t, "admin: {token_file: gone, read_token_file: read}")
 	var f adminFlags
-	_, c.Token = f.configured(localConfig)
+	_, c.Token = f.fromDefaultConfig(localConfig)
 	must.Value(c.Status(t.Context()))(t)
 	_, err := c.Reload(t.Context())
 	if got := fmt.Sprint(f.origin.explain(err)); !strings.Contains(got, "can only read") || !strings.Contains(got, "no such file") {

@@ -44,7 +44,7 @@ func (l *connectionListing) searchAllEdges(ctx context.Context, c *admin.Client,
 	for _, note := range l.searchNotes(found) {
 		fmt.Fprint(errs, terminal.Hanging("note: ", note, textWidth()))
 	}
-	return searchVerdict(l.filter.ClientID, found)
+	return searchError(l.filter.ClientID, found)
 }
 
 // searchNotes says where else the device could be, even if all known edges have responded.
@@ -61,8 +61,8 @@ func (l *connectionListing) searchNotes(found admin.DeviceSearch) (notes []strin
 	return notes
 }
 
-// searchVerdict returns the error of a search. A missing edge comes first, because the device may be connected there.
-func searchVerdict(clientID string, found admin.DeviceSearch) error {
+// searchError returns the error of a search. A missing edge takes precedence over "not found", because the device may be connected there.
+func searchError(clientID string, found admin.DeviceSearch) error {
 	absent := fmt.Sprintf("no client with the id %q is connected to", clientID)
 	missing := terminal.MissingEdges(found)
 	switch {
@@ -82,7 +82,8 @@ func searchVerdict(clientID string, found admin.DeviceSearch) error {
 	return errors.New(absent + " any known edge")
 }
 
-// noteOtherEdges keeps one edge's part of a device's history from looking like all of it. It omits the id, for which scripts search.
+// noteOtherEdges warns that the output covers only one edge. The note omits the client id, so that a script's grep for that id does not
+// match the note.
 func noteOtherEdges(errs io.Writer, others int) {
 	if others > 0 {
 		note := "this covers only one edge. Use --all-edges to search " + numtext.Count(others, "other edge") + " too."

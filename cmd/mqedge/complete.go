@@ -44,7 +44,7 @@ func (f *adminFlags) complete(arguments ...completer) cobra.CompletionFunc {
 	}
 }
 
-// completeFlag is complete for the value of a flag.
+// completeFlag is like complete, for the value of a flag.
 func (f *adminFlags) completeFlag(cmd *cobra.Command, flag string, values completer) {
 	err := cmd.RegisterFlagCompletionFunc(flag, func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 		return f.words(values, nil, typed), cobra.ShellCompDirectiveNoFileComp
@@ -224,7 +224,7 @@ func usernames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]ca
 	return groupValues(groups, "connection"), err
 }
 
-// amongRefused replaces the completers that offer the names of connected clients.
+// amongRefused adapts a filter's completer for `mqedge refused`: client ids and user names come from the clients that could not connect.
 func amongRefused(connected completer, parameter string) completer {
 	switch parameter {
 	case "client_id":
@@ -235,7 +235,7 @@ func amongRefused(connected completer, parameter string) completer {
 	return connected
 }
 
-// refusedValues completes what the largest groups of refused clients have in common.
+// refusedValues offers the most frequent values of a field, such as the user name, among the clients that could not connect.
 func refusedValues(by group.By) completer {
 	return func(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
 		groups, err := c.RefusedGroups(ctx, admin.RefusedQuery{Limit: maxCompletions}, by)

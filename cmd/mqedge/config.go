@@ -48,7 +48,7 @@ func (f *configFlag) find(cmd *cobra.Command, args []string) (string, error) {
 	return args[0], nil
 }
 
-// required is find for a command that cannot do without the file.
+// required is like find, but fails if there is no file.
 func (f *configFlag) required(cmd *cobra.Command, args []string) (string, error) {
 	file, err := f.find(cmd, args)
 	switch {
@@ -75,7 +75,8 @@ func usesDefaultConfig(cmd *cobra.Command, args []string) bool {
 // firstConfig returns local or system, whichever exists first, or "". A file that exists but cannot be read is returned, so that the user
 // sees why, and never gets the other configuration by accident.
 func firstConfig(local, system string) string {
-	// Any error skips the local file: after `sudo -u mqedge`, the working directory is often not accessible.
+	// Lstat needs no read permission on the file. If it fails, local counts as missing, because after `sudo -u mqedge` the working
+	// directory is often not accessible.
 	if _, err := os.Lstat(local); err == nil {
 		return local
 	}

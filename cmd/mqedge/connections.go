@@ -47,10 +47,10 @@ Exit codes:
 			if l.limit < 1 {
 				return errors.New("--limit must be at least 1")
 			}
-			if l.filter, err = filterOf(cmd); err != nil {
+			if l.filter, err = parseFilter(cmd); err != nil {
 				return err
 			}
-			if l.by, err = byOf(cmd, false); err != nil {
+			if l.by, err = parseGroupBy(cmd, forConnected); err != nil {
 				return err
 			}
 			if err := l.sort.Check(l.limit); err != nil {
@@ -62,14 +62,14 @@ Exit codes:
 			if err := l.checkAllEdges(); err != nil {
 				return err
 			}
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.runRequest(func(ctx context.Context, c *admin.Client) error {
 				return l.run(ctx, c, cmd.OutOrStdout(), cmd.ErrOrStderr())
 			})
 		},
 	}
 	f.add(cmd)
 	f.addFilters(cmd, nil)
-	f.addBy(cmd, false)
+	f.addGroupBy(cmd, forConnected)
 	cmd.Flags().StringVar((*string)(&l.sort), "sort", "", "list the busiest connections first, by their bytes in this `DIRECTION`: in (from the client), out (to the client) or total")
 	f.completeFlag(cmd, "sort", oneOf(admin.Sorts()...))
 	cmd.Flags().IntVar(&l.limit, "limit", defaultConnections, "show at most this `NUMBER` of connections or groups")
@@ -117,7 +117,7 @@ func (l *connectionListing) run(ctx context.Context, c *admin.Client, out, errs 
 		noteOtherEdges(errs, list.OtherEdges)
 	}
 	if list.Total == 0 && l.filter.Endpoint != "" {
-		noteUnknown(ctx, c, errs, l.filter.Endpoint)
+		noteUnknownEndpoint(ctx, c, errs, l.filter.Endpoint)
 	}
 	if list.Total == 0 && l.filter.ClientID != "" {
 		return notConnected(l.filter, list)
@@ -157,7 +157,7 @@ func (l *connectionListing) count(ctx context.Context, c *admin.Client, out io.W
 	return list, terminal.RenderConnectionGroups(out, groups, width)
 }
 
-// showHistory writes the history of a device below its open connections. That it is empty is only worth a note if the device is offline.
+// showHistory writes the history of a device below its open connections. An empty history gets a note only if the device is offline.
 func showHistory(out, errs io.Writer, list admin.ConnectionList, width int) error {
 	switch isEmpty := len(list.History.Events) == 0; {
 	case isEmpty && list.Total > 0:
@@ -182,8 +182,8 @@ func notConnected(filter group.Filter, list admin.ConnectionList) error {
 	return errors.New(text)
 }
 
-// noteUnknown keeps a misspelled endpoint from looking empty. That is no error, because scripts wait for endpoints that have left.
-func noteUnknown(ctx context.Context, c *admin.Client, out io.Writer, endpoint string) {
+// noteUnknownEndpoint keeps a misspelled endpoint from looking empty. That is no error, because scripts wait for endpoints that have left.
+func noteUnknownEndpoint(ctx context.Context, c *admin.Client, out io.Writer, endpoint string) {
 	s, err := c.Status(ctx)
 	if err == nil && !s.HasEndpoint(endpoint) {
 		fmt.Fprintf(out, "There is no endpoint %q: mqedge status lists the endpoints.\n", endpoint)

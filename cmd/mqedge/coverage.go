@@ -15,35 +15,37 @@ import (
 	"github.com/mqedge/mqedge/internal/shellword"
 )
 
-// coverage keeps a command from claiming edges that it has not reached. It changes only the text: after an edge has crashed, scripts depend
-// on the exit codes and the JSON.
-type coverage struct {
+// coverageWarnings name the edges that a shared command has missed. A shared command, such as a drain, spreads to the other
+// edges by gossip, and must not print "on all edges" if one is cut off.
+//
+// The exit code and the JSON do not change, because scripts must keep working while a crashed edge stays unreachable.
+type coverageWarnings struct {
 	warnings []string
 }
 
-// check notes the edges that a shared command misses now.
-func (v *coverage) check(ctx context.Context, c *admin.Client) {
-	if s, err := c.Status(ctx); err == nil && s.Drains.On == maintenance.AllEdges { // After an error, the command has succeeded all the same.
-		v.warnings = missedEdges(s)
+// collect sets the warnings from the edge's status. It ignores an error, because the command itself has succeeded.
+func (v *coverageWarnings) collect(ctx context.Context, c *admin.Client) {
+	if s, err := c.Status(ctx); err == nil && s.Drains.On == maintenance.AllEdges {
+		v.warnings = warningsFor(s)
 	}
 }
 
-// narrow takes the edges for which a command was meant, as in [maintenance.Outcome].On, and returns those to which it applies.
-func (v *coverage) narrow(ctx context.Context, c *admin.Client, on string) string {
+// actualScope corrects the text in [maintenance.Outcome].On: "all edges" becomes "only some edges" if the command has missed an edge.
+func (v *coverageWarnings) actualScope(ctx context.Context, c *admin.Client, on string) string {
 	if on != maintenance.AllEdges {
 		return on
 	}
-	if v.check(ctx, c); len(v.warnings) > 0 {
+	if v.collect(ctx, c); len(v.warnings) > 0 {
 		return "only some edges"
 	}
 	return on
 }
 
-// conclude writes the warnings to w as the last lines of a command that ends with err. The result has the exit code of err.
-func (v *coverage) conclude(cmd *cobra.Command, w io.Writer, err error) error {
+// printWarnings writes the warnings to w as the last lines of a command that ends with err. The result has the exit code of err.
+func (v *coverageWarnings) printWarnings(cmd *cobra.Command, w io.Writer, err error) error {
 	f, isFailure := errors.AsType[*failure](err)
-	reported := err == nil || isFailure && f.err == nil
-	if !reported && len(v.warnings) > 0 {
+	alreadyPrinted := isFailure && f.err == nil
+	if err != nil && !alreadyPrinted && len(v.warnings) > 0 {
 		err = reportNow(cmd.ErrOrStderr(), err)
 	}
 	for _, text := range v.warnings {
@@ -52,17 +54,17 @@ func (v *coverage) conclude(cmd *cobra.Command, w io.Writer, err error) error {
 	return err
 }
 
-// askEdges is ask for a command that may be meant for all edges. The warnings follow its text, but never its JSON.
-func (f *adminFlags) askEdges(v *coverage, request func(context.Context, *admin.Client) error) error {
+// runShared is like [adminFlags.runRequest], but prints v's warnings at the end. With --json, they go to standard error.
+func (f *adminFlags) runShared(v *coverageWarnings, request func(context.Context, *admin.Client) error) error {
 	w := f.cmd.OutOrStdout()
 	if asJSON, _ := f.cmd.Flags().GetBool("json"); asJSON { // The error only says that the command has no such flag.
 		w = f.cmd.ErrOrStderr()
 	}
-	return f.ask(func(ctx context.Context, c *admin.Client) error { return v.conclude(f.cmd, w, request(ctx, c)) })
+	return f.runRequest(func(ctx context.Context, c *admin.Client) error { return v.printWarnings(f.cmd, w, request(ctx, c)) })
 }
 
-// missedEdges returns a warning for each edge that does not follow the commands of the edge with this status.
-func missedEdges(s admin.Status) (warnings []string) {
+// warningsFor returns a warning for each edge that does not follow the commands of the edge with this status.
+func warningsFor(s admin.Status) (warnings []string) {
 	for _, host := range s.Drains.Independent {
 		warnings = append(warnings, fmt.Sprintf("edge %s is not covered, because its gossip.share lacks drains; repeat the command there", host))
 	}
@@ -70,9 +72,10 @@ func missedEdges(s admin.Status) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("edge %s is not covered, because gossip could not reach it; if it still serves clients, "+
 			"repeat the command there; if it is gone for good, run: mqedge forget %s", host, shellword.Quote(host)))
 	}
-	// An edge that has started while it was cut off may not know the names of the others.
-	hasJoinedSince := slices.ContainsFunc(s.Members, func(m gossip.Member) bool { return m.Alive && !m.Self })
-	if len(warnings) == 0 && !hasJoinedSince && slices.ContainsFunc(s.Attention, gossip.MeansAlone) {
+	// An edge that has started while it was cut off may not know the names of the others. Its problem of being alone is outdated once
+	// another member is alive.
+	seesLiveMember := slices.ContainsFunc(s.Members, func(m gossip.Member) bool { return m.Alive && !m.Self })
+	if len(warnings) == 0 && !seesLiveMember && slices.ContainsFunc(s.Attention, gossip.MeansAlone) {
 		return []string{"no other edge is covered, because no member in gossip.join responds; repeat the command on each edge that serves clients"}
 	}
 	return warnings

@@ -97,7 +97,7 @@ func examine(ctx context.Context, out io.Writer, file string, o doctor.Options, 
 		doctor.Ask(ctx, h, o)
 		running := runningUpstreams(ctx, o.Config)
 		h.Unmatched = unmatchedNodes(o.Config, running)
-		doctor.CheckDelivery(ctx, h, o.Config, endpointsOf(running))
+		doctor.CheckDelivery(ctx, h, o.Config, discoveredEndpoints(running))
 	}
 	if err := ctx.Err(); err != nil {
 		return &failure{code: exitFailed, err: errors.New("interrupted")}
@@ -132,7 +132,8 @@ func runningUpstreams(ctx context.Context, c *configs.Config) []admin.Upstream {
 	return status.Upstreams
 }
 
-// unmatchedNodes returns the EMQX nodes that a running edge cannot match to endpoints. It returns nil if no edge can know.
+// unmatchedNodes returns, by upstream, the EMQX nodes that lack their hooks and that the running edge cannot match to endpoints. It returns
+// nil if no edge runs, or if the edge gets no reports about hooks.
 func unmatchedNodes(c *configs.Config, running []admin.Upstream) map[string][]string {
 	if running == nil || !doctor.LearnsOfHooks(c) {
 		return nil
@@ -146,7 +147,7 @@ func unmatchedNodes(c *configs.Config, running []admin.Upstream) map[string][]st
 	return unmatched
 }
 
-func endpointsOf(running []admin.Upstream) map[string][]balancer.Endpoint {
+func discoveredEndpoints(running []admin.Upstream) map[string][]balancer.Endpoint {
 	all := make(map[string][]balancer.Endpoint)
 	for _, u := range running {
 		for _, e := range u.Endpoints {

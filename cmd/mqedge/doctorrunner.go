@@ -31,7 +31,7 @@ func runnerOf(ctx context.Context, file string, processes []doctor.Process) doct
 		return r
 	}
 	for _, p := range processes {
-		if !p.Serves() || !isSameFile(configOf(p, "/proc"), file) {
+		if !p.Serves() || !isSameFile(configOfProcess(p, "/proc"), file) {
 			continue
 		}
 		if !isSameFile(fmt.Sprintf("/proc/%d/root", p.PID), "/") {
@@ -51,7 +51,7 @@ func configOfUnit(u systemctl.Unit) string {
 	if len(args) < 2 || filepath.Base(args[0]) != "mqedge" || args[1] != "run" {
 		return ""
 	}
-	return configIn(args[2:], func(file string) string {
+	return configFromArgs(args[2:], func(file string) string {
 		if filepath.IsAbs(file) {
 			return file
 		}

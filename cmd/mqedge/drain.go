@@ -83,15 +83,15 @@ If the command exits with 3, 4 or 5 after the drain has begun, the drain continu
 		ValidArgsFunction: f.complete(upstreamsAndNodes, endpointNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("over") {
-				d.how.Over = &over
+				d.options.Over = &over
 			}
-			if d.wait.timeout > 0 && !d.wait.on {
+			if d.wait.timeout > 0 && !d.wait.enabled {
 				return errTimeoutWithoutWait
 			}
-			if cmd.Flags().Changed("return-timeout") && !d.wait.on {
+			if cmd.Flags().Changed("return-timeout") && !d.wait.enabled {
 				return errors.New("--return-timeout is how long --wait waits for moved clients: write --wait --return-timeout 2m")
 			}
-			if cmd.Flags().Changed(maxAbsentFlag) && !d.wait.on {
+			if cmd.Flags().Changed(maxAbsentFlag) && !d.wait.enabled {
 				return errors.New("--max-absent-percent is how many absent clients --wait accepts: write --wait --max-absent-percent 2")
 			}
 			if d.asJSON && !d.dryRun {
@@ -99,11 +99,11 @@ If the command exits with 3, 4 or 5 after the drain has begun, the drain continu
 			}
 			run := d.run
 			if d.dryRun {
-				run = d.forecast
+				run = d.printForecast
 			}
-			return f.askEdges(&d.covered, func(ctx context.Context, c *admin.Client) error {
+			return f.runShared(&d.missedEdges, func(ctx context.Context, c *admin.Client) error {
 				t := targetOf(host, args)
-				if err := d.refuseLast(ctx, c, t); err != nil {
+				if err := d.checkUnlessLast(ctx, c, t); err != nil {
 					return withConsequence(err, "nothing was drained")
 				}
 				return run(ctx, cmd, c, t)
@@ -113,12 +113,14 @@ If the command exits with 3, 4 or 5 after the drain has begun, the drain continu
 	f.add(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "drain all endpoints of this `HOST`, in all upstreams")
 	cmd.Flags().Var(seconds{&over}, "over", overUsage)
-	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "only stop sending new clients to the endpoint, and leave its current clients connected")
-	cmd.Flags().BoolVar(&d.how.Force, "force", false, forceUsage)
-	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain the endpoint on this edge only, not on all edges of the gossip cluster")
+	cmd.Flags().BoolVar(&d.options.Keep, "keep", false,
+		"only stop sending new clients to the endpoint, and leave its current clients connected")
+	cmd.Flags().BoolVar(&d.options.Force, "force", false, forceUsage)
+	cmd.Flags().BoolVar(&d.options.Local, "local", false, "drain the endpoint on this edge only, not on all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask for confirmation if the drain leaves an upstream without any endpoint")
 	cmd.Flags().BoolVar(&d.unlessLast, "unless-last", false, "drain only if each affected upstream still has another endpoint that passes its checks; this must be true on every edge")
-	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no reachable edge has a client on the endpoint, and the moved clients have reconnected")
+	cmd.Flags().BoolVar(&d.wait.enabled, "wait", false,
+		"wait until no reachable edge has a client on the endpoint, and the moved clients have reconnected")
 	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", timeoutUsage)
 	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", returnTimeoutUsage)
 	cmd.Flags().Var(&d.wait.maxAbsent, maxAbsentFlag, maxAbsentUsage)
@@ -131,23 +133,24 @@ If the command exits with 3, 4 or 5 after the drain has begun, the drain continu
 	return cmd
 }
 
+// drain is one run of `mqedge drain`, or the drain of one node in a rolling restart.
 type drain struct {
-	how             admin.Drain
+	options         admin.Drain
 	yes, unlessLast bool
 	wait            wait
 
 	dryRun, asJSON bool
 
-	covered  coverage
-	mayApply bool // The drain was requested, and the edge has not refused it.
+	missedEdges  coverageWarnings
+	mayBeInForce bool // The drain was requested, and the edge has not refused it.
 }
 
-// refuseLast is the flag --unless-last.
-func (d *drain) refuseLast(ctx context.Context, c *admin.Client, t intent.Target) error {
+// checkUnlessLast implements --unless-last. It fails if the drain would leave an upstream without an endpoint that passes its checks.
+func (d *drain) checkUnlessLast(ctx context.Context, c *admin.Client, t intent.Target) error {
 	if !d.unlessLast {
 		return nil
 	}
-	report, err := watchFitness(c, t, d.how.Local).current(ctx)
+	report, err := watchFitness(c, t, d.options.Local).fetchWithRetry(ctx)
 	if err != nil {
 		return err
 	}
@@ -157,31 +160,31 @@ func (d *drain) refuseLast(ctx context.Context, c *admin.Client, t intent.Target
 	return nil
 }
 
-// forecast is the dry run.
-func (d *drain) forecast(ctx context.Context, cmd *cobra.Command, c *admin.Client, t intent.Target) error {
-	f, err := c.ForecastDrain(ctx, t, d.how.Local)
+// printForecast implements --dry-run: it says what the drain would do to the clients.
+func (d *drain) printForecast(ctx context.Context, cmd *cobra.Command, c *admin.Client, t intent.Target) error {
+	f, err := c.ForecastDrain(ctx, t, d.options.Local)
 	if errors.Is(err, admin.ErrUnknownPath) {
 		return &failure{exitUnreported, errors.New("this edge is too old for a dry run; nothing was drained")}
 	}
 	if err != nil {
 		return err
 	}
-	if !d.how.Local {
-		d.covered.check(ctx, c)
+	if !d.options.Local {
+		d.missedEdges.collect(ctx, c)
 	}
 	out := cmd.OutOrStdout()
 	if d.asJSON {
 		err = printJSON(out, f)
 	} else {
-		_, err = io.WriteString(out, terminal.DryRun(f, d.how.Keep))
+		_, err = io.WriteString(out, terminal.DryRun(f, d.options.Keep))
 		warnLeftOut(out, f.LeftOut)
 		warnDoubtful(out, f.Change, f.Edges)
 		for _, upstream := range f.Emptied {
 			fmt.Fprintf(out, "warning: no endpoint would be left in %s; clients would be refused\n", admin.Printable(upstream))
 		}
 	}
-	if unasked := terminal.Unasked(f); err == nil && unasked != "" {
-		return &failure{exitUnreported, fmt.Errorf("the numbers are incomplete: %s", unasked)}
+	if missingReports := terminal.Unasked(f); err == nil && missingReports != "" {
+		return &failure{exitUnreported, fmt.Errorf("the numbers are incomplete: %s", missingReports)}
 	}
 	return err
 }
@@ -194,31 +197,31 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 		}
 	}
 	forecast := d.quickForecast(ctx, c, t)
-	d.wait.missing = forecast.Gains
-	change, err := c.Drain(ctx, t, d.how)
+	d.wait.liveMoveGains = forecast.Gains
+	change, err := c.Drain(ctx, t, d.options)
 	_, unanswered := errors.AsType[*admin.UnansweredError](err)
-	d.mayApply = err == nil || unanswered || ctx.Err() != nil
+	d.mayBeInForce = err == nil || unanswered || ctx.Err() != nil
 	if err != nil {
 		return err
 	}
-	change.On = d.covered.narrow(ctx, c, change.On)
+	change.On = d.missedEdges.actualScope(ctx, c, change.On)
 	printChange(out, t, change, "draining")
 	warnLeftOut(out, change.LeftOut)
 	warnDoubtful(out, change.Change, forecast.Edges)
 	warnUnsaved(errs, change.Unsaved)
 	fmt.Fprint(errs, terminal.MissingKeys(forecast))
 	d.warnEmptied(errs, change.Emptied)
-	if d.how.Force {
+	if d.options.Force {
 		err = checkOverride("--force", change.Override)
 	}
-	if d.wait.on && err == nil {
-		err = d.wait.until(ctx, c.Watch(change).Progress, out, errs)
+	if d.wait.enabled && err == nil {
+		err = d.wait.await(ctx, c.Watch(change).Progress, out, errs)
 		if err != nil {
 			nameCriticalProblem(ctx, c, errs)
 		}
 	}
 	if err != nil && len(change.Emptied) > 0 {
-		err = reportNow(errs, err) // The warning is to follow the error, also where both streams go to one log.
+		err = reportNow(errs, err) // Print the error first, so that the warning below is the last line of a combined log.
 	}
 	for _, upstream := range change.Emptied {
 		fmt.Fprintf(out, "warning: no endpoint is left in %s; clients will be refused\n", admin.Printable(upstream))
@@ -226,10 +229,11 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 	return err
 }
 
-// warnEmptied warns while the operator can still cancel the drain. The released warning on stdout comes only after the wait.
+// warnEmptied warns while the operator can still cancel the drain. The similar warning on stdout comes only after the wait,
+// and stays there for compatibility with older versions.
 func (d *drain) warnEmptied(errs io.Writer, upstreams []string) {
 	effect := "this drain does not pause, and its clients cannot return"
-	if d.how.Keep {
+	if d.options.Keep {
 		effect = "no client can connect"
 	}
 	for _, name := range upstreams {
@@ -237,14 +241,14 @@ func (d *drain) warnEmptied(errs io.Writer, upstreams []string) {
 	}
 }
 
-// quickForecast returns what the drain will do to the clients, or zero if that takes too long to find out. It only adds a note.
+// quickForecast returns what the drain will do to the clients, or zero if the request fails or is slow. The forecast only serves for hints.
 func (d *drain) quickForecast(ctx context.Context, c *admin.Client, t intent.Target) maintenance.Forecast {
-	if d.how.Keep || d.how.Force {
+	if d.options.Keep || d.options.Force {
 		return maintenance.Forecast{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	f, err := c.ForecastDrain(ctx, t, d.how.Local)
+	f, err := c.ForecastDrain(ctx, t, d.options.Local)
 	if err != nil {
 		return maintenance.Forecast{}
 	}
@@ -253,7 +257,7 @@ func (d *drain) quickForecast(ctx context.Context, c *admin.Client, t intent.Tar
 
 // confirm asks the operator if the drain would leave an upstream without any endpoint.
 func (d *drain) confirm(ctx context.Context, cmd *cobra.Command, c *admin.Client, t intent.Target) error {
-	preview, err := c.PreviewDrain(ctx, t, d.how.Local)
+	preview, err := c.PreviewDrain(ctx, t, d.options.Local)
 	if errors.Is(err, admin.ErrUnknownPath) {
 		return nil // An older server cannot tell.
 	}
@@ -297,7 +301,7 @@ func targetOf(host string, args []string) intent.Target {
 	return intent.Target{Upstream: args[0], Endpoint: args[1]}
 }
 
-func scope(on string) string {
+func scopeSuffix(on string) string {
 	if on == "" {
 		return ""
 	}
@@ -307,7 +311,7 @@ func scope(on string) string {
 // printChange writes one line for an endpoint, as it was typed, or one for each endpoint of a node or a host.
 func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) {
 	line := func(where, endpoint string) {
-		fmt.Fprintln(w, admin.Printable(fmt.Sprintf("%s %s: %s%s", where, endpoint, done, scope(c.On))))
+		fmt.Fprintln(w, admin.Printable(fmt.Sprintf("%s %s: %s%s", where, endpoint, done, scopeSuffix(c.On))))
 	}
 	if typed.Endpoint != "" && (c.Node == "" || len(c.Endpoints) == 1) {
 		line(c.Upstream, typed.Endpoint)
@@ -321,18 +325,19 @@ func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) 
 	}
 }
 
-// warnDoubtful names the endpoints that may be on the drained node: those of this edge, and those that the other edges of a forecast have reported.
+// warnDoubtful warns of endpoints that keep their clients although they may be on the drained node, on this edge and on the other edges.
 func warnDoubtful(w io.Writer, own maintenance.Change, edges []maintenance.EdgeForecast) {
 	warn := func(e maintenance.Endpoint, edge string) {
 		const format = "warning: %[1]s %[2]s keeps its clients%[3]s, but may be the same node; if it is, also run%[3]s: mqedge drain %[4]s %[5]s --wait"
-		fmt.Fprintln(w, admin.Printable(fmt.Sprintf(format, e.Upstream, e.Endpoint, scope(edge), shellWord(e.Upstream), shellWord(e.Endpoint))))
+		text := fmt.Sprintf(format, e.Upstream, e.Endpoint, scopeSuffix(edge), shellWord(e.Upstream), shellWord(e.Endpoint))
+		fmt.Fprintln(w, admin.Printable(text))
 	}
 	for _, e := range own.Doubtful {
 		if !slices.Contains(own.LeftOut, e) {
 			warn(e, "")
 		}
 	}
-	others := edges[min(1, len(edges)):]
+	others := edges[min(1, len(edges)):] // A forecast lists this edge first.
 	for _, other := range others {
 		for _, e := range other.Doubtful {
 			if !slices.Contains(own.Doubtful, e) {
@@ -342,6 +347,7 @@ func warnDoubtful(w io.Writer, own maintenance.Change, edges []maintenance.EdgeF
 	}
 }
 
+// warnLeftOut warns of endpoints that the drain skips, because they lack the configuration key `node` and may belong to another node.
 func warnLeftOut(w io.Writer, endpoints []maintenance.Endpoint) {
 	for _, e := range endpoints {
 		fmt.Fprintln(w, admin.Printable(fmt.Sprintf("warning: %s %s is left out, because several nodes have that address; set its key node", e.Upstream, e.Endpoint)))

@@ -46,7 +46,7 @@ func explanationOf(t *testing.T, c *admin.Client, enabled admin.Change) string {
 	cmd := newEnable()
 	cmd.SetErr(&errs)
 	must.Succeed(t, cmd.ParseFlags([]string{"--admin", "edge:1"}))
-	explainReturn(t.Context(), cmd, c, enabled)
+	printNotesAfterEnable(t.Context(), cmd, c, enabled)
 	return errs.String()
 }
 

@@ -45,7 +45,9 @@ The exit codes are the same as for mqedge drain.`,
 			if e.timeout > 0 && !e.waits {
 				return errTimeoutWithoutWait
 			}
-			return f.askEdges(&e.covered, func(ctx context.Context, c *admin.Client) error { return e.run(ctx, cmd, c, targetOf(host, args)) })
+			return f.runShared(&e.missedEdges, func(ctx context.Context, c *admin.Client) error {
+				return e.run(ctx, cmd, c, targetOf(host, args))
+			})
 		},
 	}
 	f.add(cmd)
@@ -61,7 +63,7 @@ type enable struct {
 	local, waits bool
 	timeout      time.Duration // Zero means no limit.
 
-	covered coverage
+	missedEdges coverageWarnings
 }
 
 func (e *enable) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t intent.Target) error {
@@ -76,20 +78,20 @@ func (e *enable) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t
 	if err != nil {
 		return err
 	}
-	change.On = e.covered.narrow(ctx, c, change.On)
+	change.On = e.missedEdges.actualScope(ctx, c, change.On)
 	printChange(cmd.OutOrStdout(), t, change, "enabled")
 	warnUnsaved(errs, change.Unsaved)
 	if e.waits { // A script drains the next node at once, so the other edges must know by then.
-		if err := watch.until(ctx, fitness.Drained, waitSilence, io.Discard); err != nil {
+		if err := watch.awaitNoFindings(ctx, fitness.Drained, maxSilence, io.Discard); err != nil {
 			return withConsequence(err, "this edge has enabled it, but a drain with --local ends only on its own edge")
 		}
 	}
-	explainReturn(ctx, cmd, c, change)
+	printNotesAfterEnable(ctx, cmd, c, change)
 	return nil
 }
 
 func (e *enable) awaitFit(ctx context.Context, watch fitnessWatch, passwords *passwordCheck, errs io.Writer) error {
-	report, _, err := watch.complete(ctx)
+	report, _, err := watch.fetchOnce(ctx)
 	if exitCodeOf(err) == exitFailed { // A wrong name or address is not worth waiting for.
 		return err
 	}
@@ -106,12 +108,12 @@ func (e *enable) awaitFit(ctx context.Context, watch fitnessWatch, passwords *pa
 	return passwords.await(ctx, watch, unfitOrUnproven, e.timeout, errs)
 }
 
-// explainReturn says which of the enabled endpoints are gone or not up, and how clients return to the others unless they do by themselves.
-func explainReturn(ctx context.Context, cmd *cobra.Command, c *admin.Client, enabled admin.Change) {
+// printNotesAfterEnable says which of the enabled endpoints are gone or not up, and suggests a rebalance where that is not automatic.
+func printNotesAfterEnable(ctx context.Context, cmd *cobra.Command, c *admin.Client, enabled admin.Change) {
 	errs := cmd.ErrOrStderr()
 	s, err := c.Status(ctx)
 	if err != nil {
-		return // the command has succeeded all the same
+		return // The command itself has succeeded.
 	}
 	var returning []string
 	for _, one := range enabled.Endpoints {
@@ -134,11 +136,12 @@ func explainReturn(ctx context.Context, cmd *cobra.Command, c *admin.Client, ena
 			returning = append(returning, one.Upstream)
 		}
 	}
-	for i, name := range admin.Staying(s, returning...) {
+	withoutAutoRebalance := admin.Staying(s, returning...)
+	for i, name := range withoutAutoRebalance {
 		if i == 0 {
 			fmt.Fprintln(errs, "The endpoint gets clients as they reconnect.")
 		}
-		fmt.Fprintf(errs, "To move connected clients now: %s\n", followUp(cmd, "rebalance", name))
+		fmt.Fprintf(errs, "To move connected clients now: %s\n", followUpCommand(cmd, "rebalance", name))
 	}
 }
 

@@ -37,7 +37,7 @@ JSON object on each line.`,
 		Args:    takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			e.out, e.errs = cmd.OutOrStdout(), cmd.ErrOrStderr()
-			return f.ask(e.run)
+			return f.runRequest(e.run)
 		},
 	}
 	f.add(cmd)

@@ -108,8 +108,9 @@ func completions(typed string) []string {
 		section, prefix = at, typed[:dot+1]
 	}
 	var list []string
-	if section.Named() && strings.Count(prefix, ".") == strings.Count(section.Path, ".")+1 {
-		return []string{prefix + "NAME."} // the user chooses the name
+	nameComesNext := section.Named() && strings.Count(prefix, ".") == strings.Count(section.Path, ".")+1
+	if nameComesNext { // As after "upstreams.", where the user chooses the name.
+		return []string{prefix + "NAME."}
 	}
 	for _, k := range section.Keys {
 		if word := prefix + k.Name(); strings.HasPrefix(word, typed) {

@@ -13,10 +13,10 @@ import (
 // filterFlag is a flag that selects clients. Its parameter in the API has underscores in place of the dashes.
 type filterFlag struct {
 	name, usage string
-	values      completer // They are for open connections.
+	values      completer // Shell completion. Client ids and user names come from open connections.
 }
 
-// filterFlags returns the flags that connections, refused and kick share. Each usage continues "only".
+// filterFlags returns the flags that the commands connections, refused and kick share. addFilters puts "select " before each usage.
 func filterFlags() []filterFlag {
 	return []filterFlag{
 		{"client-id", "the client with this MQTT client `ID`", clientIDs},
@@ -47,31 +47,37 @@ func (f *adminFlags) addFilters(cmd *cobra.Command, adapt func(values completer,
 	}
 }
 
-// addBy adds --by, which [byOf] reads.
-func (f *adminFlags) addBy(cmd *cobra.Command, refused bool) {
+// Values for the parameter refused. Only refused clients can be grouped by reason.
+const (
+	forConnected = false
+	forRefused   = true
+)
+
+// addGroupBy adds --by, which [parseGroupBy] reads.
+func (f *adminFlags) addGroupBy(cmd *cobra.Command, refused bool) {
 	choices := group.Choices(refused)
 	cmd.Flags().String("by", "", "count the clients by this `FIELD`, largest group first: "+strings.Join(choices, ", "))
 	f.completeFlag(cmd, "by", oneOf(choices...))
 }
 
-// filterOf returns the filter of a command. It refuses an empty value for what identifies clients, because an unset variable in a script
-// would otherwise select them all.
-func filterOf(cmd *cobra.Command) (group.Filter, error) {
+// parseFilter returns the filter that the flags describe. It refuses an empty client id, prefix, user name or address, because an unset
+// variable in a script would otherwise select all clients.
+func parseFilter(cmd *cobra.Command) (group.Filter, error) {
 	if err := notEmpty("client-id", "client-id-prefix", "username", "address")(cmd, nil); err != nil {
 		return group.Filter{}, err
 	}
 	q := make(url.Values)
 	for _, flag := range filterFlags() {
 		q.Set(flag.parameter(), cmd.Flag(flag.name).Value.String())
-		if _, err := group.Parse(q); err != nil { // The flags before this one were valid.
+		if _, err := group.Parse(q); err != nil { // Parsing after each flag shows which one is invalid.
 			return group.Filter{}, fmt.Errorf("--%s: %w", flag.name, err)
 		}
 	}
 	return group.Parse(q)
 }
 
-// byOf returns the value of --by, or "" without that flag.
-func byOf(cmd *cobra.Command, refused bool) (group.By, error) {
+// parseGroupBy returns the value of --by, or "" without that flag.
+func parseGroupBy(cmd *cobra.Command, refused bool) (group.By, error) {
 	if !cmd.Flags().Changed("by") {
 		return "", nil
 	}

@@ -15,23 +15,30 @@ import (
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
-// settleTime is how long a decision waits for an edge or a check that has just started. The delivery check needs four seconds.
-const settleTime = 6 * time.Second
+// startupGrace is how long fetchWithRetry waits for an edge or a check that has just started. The delivery check needs four seconds.
+const startupGrace = 6 * time.Second
 
 var errInterrupted = errors.New("interrupted")
 
-// fitnessWatch requests what the edges know about one target. Its errors have the exit codes of drain.
+// fitnessWatch fetches a fitness report: what each edge's checks say about a target (a node, host or endpoint) and the other endpoints.
+// Commands use it to decide whether the target may be drained or enabled. The errors of its methods have the exit codes of `mqedge drain`.
 type fitnessWatch func(context.Context) (maintenance.Fitness, error)
 
-// fitnessRule says what is wrong in a report that all edges have contributed to.
+// fitnessRule returns its objections to a complete report, such as "node2 is drained". No findings means that the rule passes.
 type fitnessRule func(maintenance.Fitness) fitness.Findings
+
+// Values for the parameter local of admin requests.
+const (
+	onAllEdges = false
+	onThisEdge = true
+)
 
 func watchFitness(c *admin.Client, t intent.Target, local bool) fitnessWatch {
 	return func(ctx context.Context) (maintenance.Fitness, error) { return c.Fitness(ctx, t, local) }
 }
 
-// complete returns a report of all edges. After an error, lasting says whether it is pointless to ask again.
-func (w fitnessWatch) complete(ctx context.Context) (f maintenance.Fitness, lasting bool, err error) {
+// fetchOnce makes one request, and fails unless all edges have reported. After an error, permanent says whether a retry is pointless.
+func (w fitnessWatch) fetchOnce(ctx context.Context) (f maintenance.Fitness, permanent bool, err error) {
 	f, err = w(ctx)
 	switch {
 	case ctx.Err() != nil:
@@ -41,33 +48,34 @@ func (w fitnessWatch) complete(ctx context.Context) (f maintenance.Fitness, last
 	case err != nil:
 		return f, false, err
 	}
-	if missing, lasting := fitness.Unreported(f); len(missing) > 0 {
-		return f, lasting, &failure{exitUnreported, errors.New(missing.String())}
+	if missing, permanent := fitness.Unreported(f); len(missing) > 0 {
+		return f, permanent, &failure{exitUnreported, errors.New(missing.String())}
 	}
 	return f, false, nil
 }
 
-// current returns a report of all edges for a decision that is due now.
-func (w fitnessWatch) current(ctx context.Context) (maintenance.Fitness, error) {
+// fetchWithRetry is like fetchOnce, but retries for up to startupGrace while an edge is silent or a delivery check has no result yet.
+func (w fitnessWatch) fetchWithRetry(ctx context.Context) (maintenance.Fitness, error) {
 	for began := time.Now(); ; {
-		f, lasting, err := w.complete(ctx)
-		awaitsEdge := exitCodeOf(err) == exitUnreported && !lasting
+		f, permanent, err := w.fetchOnce(ctx)
+		awaitsEdge := exitCodeOf(err) == exitUnreported && !permanent
 		awaitsCheck := err == nil && fitness.IsPending(f)
-		isSettled := !awaitsEdge && !awaitsCheck
-		if isSettled || time.Since(began) >= settleTime {
+		isFinal := !awaitsEdge && !awaitsCheck
+		if isFinal || time.Since(began) >= startupGrace {
 			return f, err
 		}
-		if !beat.Sleep(ctx, waitInterval) {
+		if !beat.Sleep(ctx, pollInterval) {
 			return f, errInterrupted
 		}
 	}
 }
 
-// check returns an error unless all edges have reported, and a rule finds nothing. The exit code of a finding is that of a timeout.
-func (w fitnessWatch) check(ctx context.Context, rule fitnessRule) (lasting bool, err error) {
-	f, lasting, err := w.complete(ctx)
+// check returns an error unless all edges have reported and the rule passes. Findings get exitTimeout, because they end a command only
+// when its wait times out.
+func (w fitnessWatch) check(ctx context.Context, rule fitnessRule) (permanent bool, err error) {
+	f, permanent, err := w.fetchOnce(ctx)
 	if err != nil {
-		return lasting, err
+		return permanent, err
 	}
 	if found := rule(f); len(found) > 0 {
 		return false, &failure{exitTimeout, errors.New(found.String())}
@@ -75,19 +83,22 @@ func (w fitnessWatch) check(ctx context.Context, rule fitnessRule) (lasting bool
 	return false, nil
 }
 
-// until waits until a rule finds nothing, and shows the progress on errs. That takes two reports in a row, because an edge needs a moment
-// to notice that a server has just stopped.
+// awaitNoFindings polls until the rule passes, and shows the progress on errs. The rule must pass twice in a row, because an edge needs a
+// moment to notice that a server has just stopped.
 //
-// An edge may be rebooted together with its node, so it can be silent for the whole timeout. Without one, it gets as long as in a drain.
-func (w fitnessWatch) until(ctx context.Context, rule fitnessRule, timeout time.Duration, errs io.Writer) error {
-	line := newStatusLine(errs, true)
+// An edge may be rebooted together with its node, so it may be silent for the whole timeout. A timeout of 0 means no limit, but then
+// an edge may be silent only for maxSilence.
+func (w fitnessWatch) awaitNoFindings(ctx context.Context, rule fitnessRule, timeout time.Duration, errs io.Writer) error {
+	const logsProgress = true
+	line := newStatusLine(errs, logsProgress)
 	defer line.show("")
-	began, reported := time.Now(), time.Now()
-	interrupted := errInterrupted // It repeats the status line, which is erased.
+	began, lastFullReport := time.Now(), time.Now()
+	interrupted := errInterrupted
 	for passedBefore := false; ; {
-		lasting, err := w.check(ctx, rule)
-		if allReported := err == nil || exitCodeOf(err) == exitTimeout; allReported {
-			reported = time.Now()
+		permanent, err := w.check(ctx, rule)
+		hasFindings := exitCodeOf(err) == exitTimeout
+		if allReported := err == nil || hasFindings; allReported {
+			lastFullReport = time.Now()
 		}
 		switch {
 		case err == nil && passedBefore:
@@ -95,16 +106,17 @@ func (w fitnessWatch) until(ctx context.Context, rule fitnessRule, timeout time.
 		case err == nil:
 		case ctx.Err() != nil:
 			return interrupted
-		case lasting, timeout == 0 && time.Since(reported) > waitSilence:
+		case permanent, timeout == 0 && time.Since(lastFullReport) > maxSilence:
 			return err
 		case timeout > 0 && time.Since(began) >= timeout:
 			return &failure{exitCodeOf(err), fmt.Errorf("timed out after %s: %w", numtext.Duration(timeout), err)}
 		default:
 			line.show(err.Error())
+			// The status line is erased on return, so the error after Ctrl-C repeats its text.
 			interrupted = fmt.Errorf("%w while waiting: %s", errInterrupted, err.Error())
 		}
 		passedBefore = err == nil
-		if !beat.Sleep(ctx, waitInterval) {
+		if !beat.Sleep(ctx, pollInterval) {
 			return interrupted
 		}
 	}

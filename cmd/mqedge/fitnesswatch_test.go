@@ -35,19 +35,19 @@ func TestTheExitCodeOfAWaitForANodeSaysWhatWasSeen(t *testing.T) {
 		timeout, took time.Duration
 		code          int
 	}{
-		"it becomes fit":        {fault: "down", state: complete, took: lasts + waitInterval},
+		"it becomes fit":        {fault: "down", state: complete, took: lasts + pollInterval},
 		"too late":              {fault: "down", state: complete, timeout: time.Minute, took: time.Minute, code: 3},
-		"an edge reboots too":   {state: maintenance.Unreachable, timeout: time.Hour, took: lasts + waitInterval},
-		"this edge reboots too": {err: errors.New("refused"), timeout: time.Hour, took: lasts + waitInterval},
+		"an edge reboots too":   {state: maintenance.Unreachable, timeout: time.Hour, took: lasts + pollInterval},
+		"this edge reboots too": {err: errors.New("refused"), timeout: time.Hour, took: lasts + pollInterval},
 		"an edge stays away":    {state: maintenance.Unreachable, timeout: time.Minute, took: time.Minute, code: 4},
-		"without a timeout":     {state: maintenance.Silent, took: waitSilence + waitInterval, code: 4},
+		"without a timeout":     {state: maintenance.Silent, took: maxSilence + pollInterval, code: 4},
 		"this edge stays away":  {err: errors.New("refused"), timeout: time.Minute, took: time.Minute, code: 1},
 		"an edge is too old":    {state: maintenance.TooOld, timeout: time.Hour, code: 4},
 		"this edge is too old":  {err: admin.ErrUnknownPath, timeout: time.Hour, code: 4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			err := troubledWatch(test.fault, test.state, test.err, lasts).until(t.Context(), fitness.Unfit, test.timeout, io.Discard)
+			err := troubledWatch(test.fault, test.state, test.err, lasts).awaitNoFindings(t.Context(), fitness.Unfit, test.timeout, io.Discard)
 			if code, took := exitCodeOf(err), time.Since(began); code != test.code || took != test.took {
 				t.Errorf("%s: exit code %d after %v (%v), want %d after %v", situation, code, took, err, test.code, test.took)
 			}
@@ -58,7 +58,7 @@ func TestTheExitCodeOfAWaitForANodeSaysWhatWasSeen(t *testing.T) {
 func TestADecisionWaitsBrieflyForAnEdgeThatIsBeingUpgraded(t *testing.T) {
 	for lasts, want := range map[time.Duration]int{2 * time.Second: 0, time.Minute: exitUnreported} {
 		synctest.Test(t, func(t *testing.T) {
-			if _, err := troubledWatch("", maintenance.Upgrading, nil, lasts).current(t.Context()); exitCodeOf(err) != want {
+			if _, err := troubledWatch("", maintenance.Upgrading, nil, lasts).fetchWithRetry(t.Context()); exitCodeOf(err) != want {
 				t.Errorf("an upgrade of %v gives %v, want exit code %d", lasts, err, want)
 			}
 		})
@@ -68,7 +68,7 @@ func TestADecisionWaitsBrieflyForAnEdgeThatIsBeingUpgraded(t *testing.T) {
 func TestALogGetsEachCauseOfAWaitOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		err := troubledWatch("no hooks", maintenance.Complete, nil, time.Minute).until(t.Context(), fitness.Unfit, 0, &log)
+		err := troubledWatch("no hooks", maintenance.Complete, nil, time.Minute).awaitNoFindings(t.Context(), fitness.Unfit, 0, &log)
 		if err != nil || strings.Count(log.String(), "no hooks") != 1 || strings.Contains(log.String(), "\x1b") {
 			t.Errorf("the wait returns %v and logs %q, want one plain line", err, &log)
 		}
@@ -85,7 +85,7 @@ func TestAServerThatHasJustStoppedIsNotTakenAsFit(t *testing.T) {
 		})
 		untilCtrlC, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		err := watch.until(untilCtrlC, fitness.Unfit, 0, io.Discard)
+		err := watch.awaitNoFindings(untilCtrlC, fitness.Unfit, 0, io.Discard)
 		if exitCodeOf(err) != exitFailed || !strings.Contains(err.Error(), "not connected") {
 			t.Errorf("the wait returns %v, want an interruption that names the fault", err)
 		}

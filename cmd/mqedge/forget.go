@@ -39,7 +39,7 @@ Exit codes:
 		},
 		ValidArgsFunction: f.complete(silentMembers),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.runRequest(func(ctx context.Context, c *admin.Client) error {
 				result, err := c.Forget(ctx, args[0])
 				if errors.Is(err, admin.ErrUnknownPath) {
 					return &failure{exitUnreported, errors.New("this edge is too old to forget a member: upgrade it, and repeat the command")}
@@ -55,7 +55,8 @@ Exit codes:
 	return cmd
 }
 
-// concludeForget writes which members were forgotten, and who does not follow yet. The error names the edges that are too old.
+// concludeForget writes which members were forgotten, and which hosts will forget them only later. The error names the edges that are too
+// old.
 func concludeForget(result admin.Forgetting, out, errs io.Writer) error {
 	for _, m := range result.Forgotten {
 		fmt.Fprintf(out, "%s (%s): forgotten\n", admin.Printable(m.Host), m.Addr)

@@ -43,7 +43,7 @@ var (
 	passage = regexp.MustCompile(`(?m)^ .*\n|(^\S.*\n)+`)
 	// twoColumns is a flag, a command or a signal with its description.
 	twoColumns = regexp.MustCompile(`^( +\S.*?  +)(\S.*)`)
-	// optionalValue is the name of a flag's value, followed by the value that the flag has alone.
+	// optionalValue is how pflag shows a flag that may be given without a value: " NAME[=NoOptDefVal]".
 	optionalValue = regexp.MustCompile(` ([A-Z:]+)\[=.*\]$`)
 )
 

@@ -70,7 +70,7 @@ includes are read too. FILE can also be the output of nginx -T from another host
 				return err
 			}
 			result, err := asking.run(cmd, args, o, func(o convert.Options) (*convert.Result, error) { return nginx.Import(args[0], o) })
-			return imported(cmd, result, verbose, err)
+			return printImport(cmd, result, verbose, err)
 		},
 	}
 	importFlags(cmd, &o, &verbose)
@@ -101,7 +101,7 @@ directories, name all of them in the same order.
 				return err
 			}
 			result, err := asking.run(cmd, args, o, func(o convert.Options) (*convert.Result, error) { return haproxy.Import(args, o) })
-			return imported(cmd, result, verbose, err)
+			return printImport(cmd, result, verbose, err)
 		},
 	}
 	cmd.Flags().BoolP("file", "f", false, "has no effect; it lets you write -f before each FILE, as on HAProxy's command line")
@@ -127,8 +127,8 @@ func checkProtocol(protocol string) error {
 	return nil
 }
 
-// imported prints the result of an import. It can have notes even if there was an error.
-func imported(cmd *cobra.Command, result *convert.Result, verbose bool, err error) error {
+// printImport prints the result of an import. It can have notes even if there was an error.
+func printImport(cmd *cobra.Command, result *convert.Result, verbose bool, err error) error {
 	if result != nil {
 		for _, line := range result.Messages(verbose) {
 			fmt.Fprintln(cmd.ErrOrStderr(), line)

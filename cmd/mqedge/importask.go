@@ -19,7 +19,7 @@ that may be MQTT brokers, as mqedge init does. It writes the protocol, health ch
 and node names that these tests confirm. The tests publish a few messages, and cause at
 most one failed login on each host.`
 
-// askFlags are the flags with which an import asks the endpoints.
+// askFlags are --ask and the related flags, with which an import probes the brokers.
 type askFlags struct {
 	ask           bool
 	liveMoves     bool
@@ -39,10 +39,10 @@ func (f *askFlags) add(cmd *cobra.Command) {
 	f.credentials.add(cmd)
 }
 
-// run imports the files, and asks the endpoints if the flags say so.
+// run imports the files, and probes the endpoints if the flags say so.
 //
-// The first import only shows whom to ask. A second one gets the protocols that were found, because the importer's translation of access
-// rules, hashes and timeouts depends on them, and only the importer can tell that the result is not looser than the original.
+// The first import only yields the endpoints to probe. A second one gets the protocols that were found, because the importer's translation
+// of access rules, hashes and timeouts depends on them, and only the importer can tell that the result is not looser than the original.
 func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, convertFiles importFunc) (*convert.Result, error) {
 	if err := checkSessionExpiry(starter.Setup{LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry}); err != nil {
 		return nil, err
@@ -52,8 +52,8 @@ func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, co
 	if err != nil {
 		return nil, err
 	}
-	if asks := f.ask || f.liveMoves || !login.IsAnonymous(); !asks {
-		return f.nodePorts.importWithoutAsking(say, o, convertFiles)
+	if probes := f.ask || f.liveMoves || !login.IsAnonymous(); !probes {
+		return f.nodePorts.importOffline(say, o, convertFiles)
 	}
 	if f.liveMoves && o.Protocol == "tcp" {
 		return nil, errors.New("--live-moves needs listeners that read MQTT: remove --protocol tcp")

@@ -40,8 +40,8 @@ func (f *nodePortsFlag) check(c *configs.Config) error {
 	return nil
 }
 
-// importWithoutAsking converts the files, and names the nodes if the flag is set.
-func (f *nodePortsFlag) importWithoutAsking(say survey.SayFunc, o convert.Options, convertFiles importFunc) (*convert.Result, error) {
+// importOffline converts the files without contacting the brokers, and names the nodes if --node-ports is set.
+func (f *nodePortsFlag) importOffline(say survey.SayFunc, o convert.Options, convertFiles importFunc) (*convert.Result, error) {
 	if len(f.groups) == 0 {
 		return convertFiles(o)
 	}

@@ -99,14 +99,14 @@ Exit codes:
 			defer stop()
 			r := newInitReport(cmd)
 			r.login = login
-			addresses := r.locate(&s, survey.LookUpHosts(ctx, s.Nodes))
+			addresses := r.applyHostLookups(&s, survey.LookUpHosts(ctx, s.Nodes))
 			if err := checkAbsent(s); err != nil {
 				return &failure{exitFailed, err}
 			}
 			wantsFastFailover := s.FastFailover
 			if offline || s.Discovers() {
-				r.assume(ctx, &s, addresses)
-			} else if err := r.survey(ctx, &s, addresses); err != nil {
+				r.skipSurvey(ctx, &s, addresses)
+			} else if err := r.runSurvey(ctx, &s, addresses); err != nil {
 				return &failure{exitFailed, fmt.Errorf("%w\nnothing was written", err)}
 			}
 			written, err := writeSetup(&s)
@@ -116,7 +116,7 @@ Exit codes:
 			if wantsFastFailover {
 				r.adviseFastFailover(s)
 			}
-			r.conclude(s, written)
+			r.printSummary(s, written)
 			return nil
 		},
 	}

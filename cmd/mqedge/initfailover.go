@@ -16,7 +16,7 @@ func (r *initReport) adviseFastFailover(s starter.Setup) {
 	switch {
 	case s.FastFailover:
 		r.adviseTickTime()
-	case r.retry != nil:
+	case r.retryLogin != nil:
 		r.advise(noEffect + ". The init --from below adds it.")
 	default:
 		r.advise(noEffect+". Once the file has one, run:", "  mqedge init --from "+initFile+" --fast-failover")

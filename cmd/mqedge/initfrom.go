@@ -17,7 +17,8 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 )
 
-// initFrom is a run of init --from.
+// initFrom is a run of `init --from FILE`, which adds features such as gossip or live moves to an existing configuration. It leaves FILE
+// unchanged, and writes the result to FILE.new.
 type initFrom struct {
 	file    string
 	setup   starter.Setup
@@ -29,7 +30,7 @@ func (x *initFrom) run(cmd *cobra.Command, args []string, credentials loginFlags
 	if x.report.login, err = x.readLogin(credentials); err != nil {
 		return err
 	}
-	if err := x.complete(cmd, args); err != nil {
+	if err := x.completeSetup(cmd, args); err != nil {
 		return err
 	}
 	ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
@@ -40,8 +41,8 @@ func (x *initFrom) run(cmd *cobra.Command, args []string, credentials loginFlags
 	return nil
 }
 
-// readLogin keeps a relative path of the password file if the configuration is in the current directory, because the path then means the
-// same in that file. The directory can thus be moved or copied to another edge, like one that a plain init has written.
+// readLogin keeps the password file's path relative if the configuration is in the current directory. Paths in a configuration are relative
+// to its directory, so that directory can then be moved or copied to another edge.
 func (x *initFrom) readLogin(credentials loginFlags) (survey.Login, error) {
 	if filepath.Dir(x.file) == "." && filepath.IsLocal(credentials.passwordFile) {
 		return credentials.read()
@@ -49,8 +50,8 @@ func (x *initFrom) readLogin(credentials loginFlags) (survey.Login, error) {
 	return credentials.readAbsolute(x.report.say)
 }
 
-// complete adds the ports to the setup, and reports mistakes in the command line.
-func (x *initFrom) complete(cmd *cobra.Command, args []string) error {
+// completeSetup adds the ports to the setup, and reports mistakes in the command line.
+func (x *initFrom) completeSetup(cmd *cobra.Command, args []string) error {
 	s := &x.setup
 	addsSomething := s.Discovers() || len(s.Hooks) > 0 || s.LiveMoves || s.FastFailover || !x.report.login.IsAnonymous()
 	switch {
@@ -66,18 +67,19 @@ func (x *initFrom) complete(cmd *cobra.Command, args []string) error {
 	if err := errors.Join(checkSessionExpiry(*s), completeGossip(s, args)); err != nil {
 		return err
 	}
-	// The recommended files show whether the addresses are valid. They need some node.
+	// Validate the addresses in the flags by checking the files that a plain init would write. Those files need a node, so use a dummy.
 	sample := *s
 	sample.Nodes, sample.NodePorts = []string{"127.0.0.1:1883"}, [][]int{{1883}}
 	return checkConfigurations(sample)
 }
 
+// extend writes and reports the new files. A site is the configuration together with the files of its agents and sidecars.
 func (x *initFrom) extend(ctx context.Context) error {
 	site, err := extend.Open(x.file, x.setup, x.report.say)
 	if err != nil {
 		return err
 	}
-	recommended, err := x.ask(ctx, site)
+	recommended, err := x.recommendSettings(ctx, site)
 	if err != nil {
 		return err
 	}
@@ -101,28 +103,32 @@ func (x *initFrom) extend(ctx context.Context) error {
 		return err
 	}
 	// An existing key is kept, because other hosts may have it already.
-	if key := site.Path(gossipKeyFile); x.setup.HasAgents() && site.Config().Gossip == nil && !isPresent(key) {
+	addsGossip := x.setup.HasAgents() && site.Config().Gossip == nil
+	if key := site.Path(gossipKeyFile); addsGossip && !isPresent(key) {
 		added.keyFile = key
 	}
 	if err := added.write(); err != nil {
 		return err
 	}
-	x.conclude(site, added)
+	x.printSummary(site, added)
 	x.adviseRetry(added)
 	return nil
 }
 
-// ask contacts the nodes only if their answers are needed.
-func (x *initFrom) ask(ctx context.Context, site *extend.Site) (map[string]survey.Settings, error) {
+// recommendSettings probes the nodes, and returns the settings that work with them, by upstream name. It returns nil if nothing depends on
+// the nodes, or if the file is not an edge's.
+func (x *initFrom) recommendSettings(ctx context.Context, site *extend.Site) (map[string]survey.Settings, error) {
 	s := x.setup
 	if unknown := nodenames.UnknownPorts(site.Config(), slices.Concat(s.NodePorts...)); len(unknown) > 0 && !site.NeedsPorts() {
 		return nil, fmt.Errorf("no endpoint in %s has the port %d: leave the ports out, and add new nodes to the agent's file", x.file, unknown[0])
 	}
-	if needsAnswers := s.LiveMoves || s.FastFailover || !x.report.login.IsAnonymous() || site.LacksNames(); !needsAnswers || !site.IsEdge() {
+	dependsOnNodes := s.LiveMoves || s.FastFailover || !x.report.login.IsAnonymous() || site.LacksNames()
+	if !dependsOnNodes || !site.IsEdge() {
 		return nil, nil
 	}
 	recommended := survey.Recommend(ctx, site.Config(), survey.Options{
-		Say: x.report.say, AdviseRetry: x.report.noteRetry, Login: x.report.login, Offline: x.offline, NodePorts: s.NodePorts, FastFailover: s.FastFailover,
+		Say: x.report.say, AdviseRetry: x.report.recordRetry, Login: x.report.login, Offline: x.offline,
+		NodePorts: s.NodePorts, FastFailover: s.FastFailover,
 		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0,
 	})
 	if ctx.Err() != nil {

@@ -15,7 +15,7 @@ type additions struct {
 	outputs   []extend.Output
 	keyFile   string   // The new gossip key, or "".
 	services  []string // The gossip services that are new to the edge.
-	hookFiles []string // The configurations that have got the hooks.
+	hookFiles []string // The files to which --hooks has added the balancing of EMQX's hook calls.
 }
 
 func (a additions) names() (names []string) {
@@ -46,7 +46,7 @@ func (a additions) write() error {
 		return err
 	}
 	for _, o := range a.outputs {
-		_, problems := configs.Load(o.Name) // This needs the key.
+		_, problems := configs.Load(o.Name) // Only now, because the gossip key file must exist.
 		err := problems.Err()
 		if err == nil && o.Original != "" {
 			err = copyPermissions(o.Original, o.Name)

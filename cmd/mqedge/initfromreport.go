@@ -13,8 +13,8 @@ import (
 // installedAgentFile is the file that the unit mqedge-agent reads.
 const installedAgentFile = "/etc/mqedge/" + agentFile
 
-// conclude shows the differences, and says how to apply them.
-func (x *initFrom) conclude(site *extend.Site, added additions) {
+// printSummary shows the differences, and says how to apply them.
+func (x *initFrom) printSummary(site *extend.Site, added additions) {
 	r := &x.report
 	if len(added.outputs) == 0 {
 		r.say("there is nothing to add to %s, so nothing was written", x.file)
@@ -50,8 +50,8 @@ func (x *initFrom) conclude(site *extend.Site, added additions) {
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))
 }
 
-// adviseReloads says how to put the extended copies in force. A reload succeeds whichever file -c names, so each command must replace the
-// very file that the process reads.
+// adviseReloads says how to put the extended copies in force. A process reloads the file that it was started with, and -c only
+// supplies its admin address. So each command must replace that very file, or the reload would succeed and change nothing.
 func (x *initFrom) adviseReloads(copies []extend.Output) {
 	var reloads, installs, renames []string
 	for _, o := range copies {
@@ -132,7 +132,7 @@ func labelsAdvice(site *extend.Site, services []string) []string {
 func (x *initFrom) adviseHooks(site *extend.Site, files []string) {
 	r := &x.report
 	r.adviseExHook(installedNames(files), site.HookBind())
-	if sidecar := site.Path(sidecarFile); files[len(files)-1] == sidecar {
+	if sidecar := site.Path(sidecarFile); files[len(files)-1] == sidecar { // AddHooks lists a new sidecar file last.
 		r.advise("Nodes on other hosts cannot reach that URL without a sidecar. Copy "+sidecar+" there, and run it before EMQX starts:",
 			"  mqedge run "+sidecarFile)
 	}

@@ -14,10 +14,11 @@ import (
 
 const startAgent = "  mqedge run " + agentFile + "    # or, with the files in /etc/mqedge: systemctl enable --now mqedge-agent"
 
-// completeDiscovery completes a setup that has no list of nodes.
+// completeDiscovery checks init's arguments and adds them to a setup with --gossip or --docker. They are then ports instead of nodes.
 func completeDiscovery(s *starter.Setup, args []string) error {
+	hasOnlyDocker := !s.HasAgents()
 	switch {
-	case !s.HasAgents() && len(args) > 0:
+	case hasOnlyDocker && len(args) > 0:
 		return errors.New("--docker finds the nodes by the labels of their containers: remove " + shellWord(args[0]))
 	case !s.Docker && len(args) == 0:
 		return errors.New("--gossip needs the MQTT port of each node on an EMQX host, such as 1883, or --docker")

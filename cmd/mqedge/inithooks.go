@@ -33,7 +33,7 @@ func (r *initReport) adviseHooks(s starter.Setup) {
 	r.adviseHookReach(s, remoteHookFile(s))
 }
 
-// adviseHookReach warns of loopback addresses on the way of a hook call. The file is that for the nodes' hosts, or "".
+// adviseHookReach warns of loopback addresses on the way of a hook call. file is the configuration for the EMQX hosts, or "".
 func (r *initReport) adviseHookReach(s starter.Setup, file string) {
 	if s.Docker {
 		r.advise("Only containers with --network host can reach that URL.")

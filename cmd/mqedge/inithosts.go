@@ -15,8 +15,9 @@ func isLocalHost(h survey.Host) bool {
 	return len(ips) > 0 && !slices.ContainsFunc(ips, isRemote)
 }
 
-// locate notes in the setup where its nodes are, and returns the addresses to ask.
-func (r *initReport) locate(s *starter.Setup, hosts []survey.Host) []string {
+// applyHostLookups updates the setup with the resolved hosts of s.Nodes, and returns the addresses that init is to probe. It records the
+// nodes on other hosts, and advises on names with several addresses. If the only node is such a name, it may turn on DNS discovery.
+func (r *initReport) applyHostLookups(s *starter.Setup, hosts []survey.Host) []string {
 	for i, h := range hosts {
 		if !isLocalHost(h) {
 			s.RemoteNodes = append(s.RemoteNodes, s.Nodes[i])
@@ -25,8 +26,9 @@ func (r *initReport) locate(s *starter.Setup, hosts []survey.Host) []string {
 			continue
 		}
 		r.say("%s has several addresses: %s", h.Name, strings.Join(h.Addresses(), ", "))
-		// With both families, discovery would find each node twice, and a drain would empty only half of it.
-		if len(hosts) == 1 && !h.HasBothFamilies() {
+		// DNS discovery takes each address for a node. It is not used for a name with both IPv4 and IPv6 addresses, because each node
+		// would appear twice, and a drain would move only the clients of one address.
+		if useDNSDiscovery := len(hosts) == 1 && !h.HasBothFamilies(); useDNSDiscovery {
 			s.DNS = true
 			r.advise(fmt.Sprintf("mqedge takes each address of %s for a node, and follows the DNS. If they are one node, give init only one of them.", h.Name))
 			return h.Addresses()

@@ -31,7 +31,7 @@ func TestANameWithSeveralAddressesIsDiscoveredOrExplained(t *testing.T) {
 			}
 			var out strings.Builder
 			r := initReport{out: &out}
-			if asked := strings.Join(r.locate(&s, c.hosts), " "); asked != c.asked {
+			if asked := strings.Join(r.applyHostLookups(&s, c.hosts), " "); asked != c.asked {
 				t.Errorf("init asks %s, want %s", asked, c.asked)
 			}
 			if strings.Contains(out.String(), "several addresses") != c.told {

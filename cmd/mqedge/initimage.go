@@ -32,7 +32,7 @@ func enterMountedDirectory() error {
 // socketOptions let a container of any user reach the Docker Engine.
 const socketOptions = `-v /var/run/docker.sock:/var/run/docker.sock --group-add "$(stat -c %g /var/run/docker.sock)"`
 
-// runInImage returns the command that starts a container with the files of init. It names this user, because no other can read the keys.
+// runInImage returns the command that starts a container with init's files. It passes --user, because only this user can read the keys.
 // An edge and an agent need different volumes, because containers with the same one replace each other.
 func runInImage(volume string, needsDocker bool) string {
 	command := fmt.Sprintf("docker run --rm --network host --user %d -v DIRECTORY:/etc/mqedge:ro -v %s:/var/lib/mqedge", os.Geteuid(), volume)

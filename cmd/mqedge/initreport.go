@@ -24,15 +24,17 @@ import (
 
 const enableProxy = "listeners.tcp.default.proxy_protocol = true    # EMQX 4: listener.tcp.external.proxy_protocol = on"
 
-// initReport tells the user of init what the nodes allow, and what is left to do.
+// initReport is the output of init. It prints the results of the survey, in which init probes the EMQX nodes to learn which settings work,
+// and collects advice for the end.
 type initReport struct {
 	out    io.Writer
 	advice []string
 
 	login      survey.Login
-	needsLogin bool // The nodes are not known to accept a client without one.
+	needsLogin bool // No node is known to accept an anonymous client.
 
-	retry      *survey.Login // The login with which the nodes should be asked again, or nil.
+	// If something prevents the delivery check, such as a missing login, the report suggests running init again, with --from.
+	retryLogin *survey.Login // The login for that run, or nil if none is needed.
 	retryFlags []string      // The flags of this run that the next one needs too, because their result depends on the nodes.
 }
 
@@ -49,13 +51,13 @@ func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strin
 // surveyOptions returns the choices of the command line that the survey needs.
 func (r *initReport) surveyOptions(s starter.Setup) survey.Options {
 	return survey.Options{
-		Say: r.say, AdviseRetry: r.noteRetry, Login: r.login, FastFailover: s.FastFailover,
+		Say: r.say, AdviseRetry: r.recordRetry, Login: r.login, FastFailover: s.FastFailover,
 		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0,
 	}
 }
 
-// assume takes the place of survey if the nodes are not asked.
-func (r *initReport) assume(ctx context.Context, s *starter.Setup, addresses []string) {
+// skipSurvey completes the setup without contacting the nodes, and says what init has assumed about them.
+func (r *initReport) skipSurvey(ctx context.Context, s *starter.Setup, addresses []string) {
 	survey.CompleteSetup(ctx, r.surveyOptions(*s), s, addresses, nil)
 	if s.Docker {
 		r.adviseContainers()
@@ -65,8 +67,8 @@ func (r *initReport) assume(ctx context.Context, s *starter.Setup, addresses []s
 	}
 }
 
-// survey asks the nodes, and changes the setup to what works with them.
-func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []string) error {
+// runSurvey probes the nodes, and changes the setup to what works with them.
+func (r *initReport) runSurvey(ctx context.Context, s *starter.Setup, addresses []string) error {
 	nodes := survey.AskNodes(ctx, addresses, r.login)
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
@@ -74,7 +76,8 @@ func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []s
 	names := s.NodeNames()
 	for i, n := range nodes {
 		label := n.Address
-		if hasOwnName := !s.DNS && r.login.IsAnonymous(); hasOwnName {
+		// The file has no generated names such as node1 with DNS discovery. With a login, it may get EMQX's own node names instead.
+		if usesGeneratedName := !s.DNS && r.login.IsAnonymous(); usesGeneratedName {
 			label = names[i] + " " + n.Address
 		}
 		r.say("%s: %s", label, describeSurvey(n))
@@ -107,8 +110,8 @@ func describeSurvey(n survey.Port) string {
 	return "does not expect the PROXY protocol"
 }
 
-// conclude is called when the files have been written.
-func (r *initReport) conclude(s starter.Setup, written []string) {
+// printSummary lists the written files, and prints all advice.
+func (r *initReport) printSummary(s starter.Setup, written []string) {
 	r.say("wrote %s", strings.Join(written, ", "))
 	if s.TestCertificate {
 		r.say("%s is a test certificate for localhost; replace it and %s before devices connect", s.Cert, s.Key)
@@ -117,7 +120,8 @@ func (r *initReport) conclude(s starter.Setup, written []string) {
 	for _, w := range warnings {
 		r.say("%v", w)
 	}
-	if translates := s.LiveMoves && !s.DurableSessions; translates {
+	// The key live_move.translate presents MQTT 3 clients to EMQX as MQTT 5 clients.
+	if setsTranslate := s.LiveMoves && !s.DurableSessions; setsTranslate {
 		r.advise(starter.TranslateWarning)
 	}
 	if s.LiveMoves {
@@ -139,12 +143,12 @@ func (r *initReport) conclude(s starter.Setup, written []string) {
 	if configs.InImage() {
 		start = runInImage("mqedge", s.Docker && !s.HasAgents())
 	}
-	r.advise("Start the edge, and send a first message from another terminal:", "  "+start, "  "+r.firstMessage(s))
+	r.advise("Start the edge, and send a first message from another terminal:", "  "+start, "  "+r.testCommand(s))
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))
 }
 
-// firstMessage returns a command that publishes a message and receives it back.
-func (r *initReport) firstMessage(s starter.Setup) string {
+// testCommand returns a command that publishes a message and receives it back.
+func (r *initReport) testCommand(s starter.Setup) string {
 	host, port, _ := net.SplitHostPort(s.Bind)
 	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
 		host = "localhost"

@@ -7,22 +7,24 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// If something prevents the delivery check, such as a missing login, init still writes its files and says what to correct. The operator
-// cannot simply repeat init afterwards, because it never overwrites a file. So the advice is an init --from, which extends the file.
+// The delivery check sends test messages between the nodes. If something prevents that check, such as a missing login, init still writes
+// its files and says what to correct. The operator cannot simply repeat init afterwards, because it never overwrites a file. So the advice
+// is an init --from, which extends the file.
 
-// anonymousCheckAdvice leaves the key to the operator, because init --from adds a delivery check only with a login, or for fast failover.
+// anonymousCheckAdvice tells the operator to edit the file manually, because init --from adds a delivery check only with a login, or for
+// fast failover.
 const anonymousCheckAdvice = "Once the nodes form one cluster, write delivery: {} under health, or remove the # before that line."
 
-// noteRetry is a [survey.Options.AdviseRetry]. The advice itself comes later in the report, because it refers to the written files.
-func (r *initReport) noteRetry(login survey.Login) { r.retry = &login }
+// recordRetry is the callback [survey.Options.AdviseRetry]. The advice is printed later, because it refers to the written files.
+func (r *initReport) recordRetry(login survey.Login) { r.retryLogin = &login }
 
 // adviseRetryOfNewFile says how to get the delivery check into the file that init has just written.
 func (r *initReport) adviseRetryOfNewFile() {
-	if r.retry == nil {
+	if r.retryLogin == nil {
 		return
 	}
 	const lack = initFile + " has no delivery check yet, which rolling-restart needs. "
-	if !r.retry.IsAnonymous() {
+	if !r.retryLogin.IsAnonymous() {
 		r.advise(lack+"Prepare EMQX and the password file as described above, and then run:", r.retryCommand(initFile))
 		return
 	}
@@ -32,10 +34,10 @@ func (r *initReport) adviseRetryOfNewFile() {
 	}
 }
 
-// adviseRetry says how to ask the nodes again. A copy that has not replaced its original yet would be in the way.
+// adviseRetry says how to repeat init --from. The operator must first apply this run's FILE.new, because init would refuse to overwrite it.
 func (x *initFrom) adviseRetry(added additions) {
 	r := &x.report
-	if r.retry == nil {
+	if r.retryLogin == nil {
 		return
 	}
 	first := "Correct what is described above"
@@ -43,17 +45,17 @@ func (x *initFrom) adviseRetry(added additions) {
 		first = "Apply these changes, correct what is described above"
 	}
 	r.say("\nThe delivery check does not work yet. %s, and then run:\n%s", first, r.retryCommand(x.file))
-	if r.retry.IsAnonymous() {
+	if r.retryLogin.IsAnonymous() {
 		r.say("That command does not add a check without a login. %s", anonymousCheckAdvice)
 	}
 }
 
-// retryCommand returns an indented init --from that asks the nodes of a file again.
+// retryCommand returns an indented init --from that probes the nodes of a file again.
 func (r *initReport) retryCommand(file string) string {
 	program := "mqedge init"
 	if configs.InImage() {
 		program = initInImage
 	}
-	arguments := slices.Concat([]string{"--from", file}, r.retryFlags, r.retry.Flags())
+	arguments := slices.Concat([]string{"--from", file}, r.retryFlags, r.retryLogin.Flags())
 	return "  " + program + " " + shellWords(arguments)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// gossipKey is the length of a key in bytes: AES-256.
-const gossipKey = 32
+// gossipKeySize is the length of a key in bytes: AES-256.
+const gossipKeySize = 32
 
 func newKeygen() *cobra.Command {
 	return &cobra.Command{
@@ -45,7 +45,7 @@ Exit codes: 0 success, 1 the file exists or cannot be written.`,
 
 // newGossipKey returns a random key as a line of a key file.
 func newGossipKey() string {
-	key := make([]byte, gossipKey)
+	key := make([]byte, gossipKeySize)
 	rand.Read(key) // It never fails.
 	return base64.StdEncoding.EncodeToString(key) + "\n"
 }

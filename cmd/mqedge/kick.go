@@ -59,7 +59,7 @@ Exit codes:
 		ValidArgsFunction: f.complete(k.orBlocked(clientIDs, "client_id")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			notePattern(cmd.ErrOrStderr(), k.filter)
-			return f.askEdges(&k.covered, func(ctx context.Context, c *admin.Client) error { return k.run(ctx, cmd, c) })
+			return f.runShared(&k.missedEdges, func(ctx context.Context, c *admin.Client) error { return k.run(ctx, cmd, c) })
 		},
 	}
 	f.add(cmd)
@@ -79,7 +79,7 @@ type kick struct {
 	filter                  group.Filter
 	byID                    bool // The filter has the client id from the argument.
 	yes, list, undo, asJSON bool
-	covered                 coverage
+	missedEdges             coverageWarnings
 }
 
 // readTarget sets the filter from the argument or from the flags.
@@ -89,7 +89,7 @@ func (k *kick) readTarget(cmd *cobra.Command, args []string) (err error) {
 			return err
 		}
 	}
-	if k.filter, err = filterOf(cmd); err != nil {
+	if k.filter, err = parseFilter(cmd); err != nil {
 		return err
 	}
 	switch filtered := k.filter != (group.Filter{}); {
@@ -130,7 +130,7 @@ func (k *kick) checkFlags(cmd *cobra.Command) error {
 	return nil
 }
 
-// orBlocked returns a completer that offers the values of connected, or with --undo those that blocks have for a parameter.
+// orBlocked wraps the completer of a filter parameter, such as username. With --undo, it offers the blocked values instead.
 func (k *kick) orBlocked(connected completer, parameter string) completer {
 	return func(ctx context.Context, c *admin.Client, args []string, typed string) (values []candidate, _ error) {
 		if !k.undo {
@@ -154,7 +154,7 @@ func (k *kick) run(ctx context.Context, cmd *cobra.Command, c *admin.Client) err
 	case k.byID && !k.DryRun:
 		return k.runOne(ctx, c, out, cmd.ErrOrStderr())
 	case k.byID && k.Lasts == 0:
-		k.Local = true // The dry run counts what the command would close.
+		k.Local = true // Without --for, a kick by id affects only this edge, so its dry run must count only here.
 	}
 	return k.runGroup(ctx, cmd, c)
 }
@@ -174,7 +174,7 @@ func (k *kick) unblock(ctx context.Context, c *admin.Client, out io.Writer) erro
 	if err := c.Unblock(ctx, k.filter); err != nil {
 		return err
 	}
-	k.covered.check(ctx, c)
+	k.missedEdges.collect(ctx, c)
 	who := "the clients"
 	if k.filter.ClientID != "" {
 		who = "the client"
@@ -202,10 +202,10 @@ func (k *kick) runOne(ctx context.Context, c *admin.Client, out, errs io.Writer)
 	if err != nil {
 		return err
 	}
-	if result.Kicked > 0 { // otherwise it may have been connected to another edge
+	if result.Kicked > 0 { // "kicked 0" would mislead, because the client may have been connected to another edge.
 		fmt.Fprintf(out, "kicked %d\n", result.Kicked)
 	}
-	printBlock(out, k.covered.narrow(ctx, c, result.On), result.Ban)
+	printBlock(out, k.missedEdges.actualScope(ctx, c, result.On), result.Ban)
 	warnUnsaved(errs, result.Unsaved)
 	if result.Assigned > 0 {
 		fmt.Fprintln(errs, "EMQX assigned this client id, so the client may get another id when it reconnects.\nTo block it, add its address to `deny` of the listener.")
@@ -214,7 +214,7 @@ func (k *kick) runOne(ctx context.Context, c *admin.Client, out, errs io.Writer)
 }
 
 func printBlock(out io.Writer, on string, b admin.Block) {
-	fmt.Fprintf(out, "blocked%s until %s; --undo ends that\n", scope(on), b.Until.Local().Format(time.DateTime))
+	fmt.Fprintf(out, "blocked%s until %s; --undo ends that\n", scopeSuffix(on), b.Until.Local().Format(time.DateTime))
 }
 
 // notePattern warns an operator who writes a name as in the routes of the configuration, where * matches any text.

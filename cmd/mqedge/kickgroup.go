@@ -26,7 +26,7 @@ func (k *kick) runGroup(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		return err
 	}
 	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
-	on := k.covered.narrow(ctx, c, result.On)
+	scope := k.missedEdges.actualScope(ctx, c, result.On)
 	switch {
 	case k.asJSON:
 		err = printJSON(out, result)
@@ -35,7 +35,7 @@ func (k *kick) runGroup(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	default:
 		fmt.Fprintf(out, "kicked %s%s\n", numtext.Grouped(result.Matching), terminal.MatchingByEdge(result))
 		if result.Ban != nil {
-			printBlock(out, on, *result.Ban)
+			printBlock(out, scope, *result.Ban)
 		}
 	}
 	warnUnsaved(errs, result.Unsaved)
@@ -76,8 +76,8 @@ func (k *kick) confirm(ctx context.Context, cmd *cobra.Command, c *admin.Client)
 	}
 	question := "Disconnect them?"
 	if k.Lasts > 0 {
-		on := k.covered.narrow(ctx, c, preview.On)
-		question = fmt.Sprintf("Disconnect them, and block the group for %s%s?", cmd.Flag("for").Value, scope(admin.Printable(on)))
+		scope := k.missedEdges.actualScope(ctx, c, preview.On)
+		question = fmt.Sprintf("Disconnect them, and block the group for %s%s?", cmd.Flag("for").Value, scopeSuffix(admin.Printable(scope)))
 	}
 	if !confirmed(ctx, cmd, question) {
 		return errors.New("nothing was changed")

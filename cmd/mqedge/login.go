@@ -41,7 +41,8 @@ func (f *loginFlags) read() (survey.Login, error) {
 	return login, nil
 }
 
-// readAbsolute is read for a configuration that may be saved anywhere. It says so if the service could not open the file.
+// readAbsolute is like read, but makes the path absolute, for a configuration that may be saved anywhere. It warns if the systemd service
+// could not open the password file.
 func (f *loginFlags) readAbsolute(say survey.SayFunc) (survey.Login, error) {
 	if f.passwordFile == "" {
 		return f.read()

@@ -1,4 +1,4 @@
-// For tls.legacy; where that is off, package certs rejects negative serial numbers.
+// Let crypto/x509 parse negative certificate serial numbers, which tls.legacy accepts. Without tls.legacy, package certs rejects them.
 //go:debug x509negativeserial=1
 
 // Command mqedge is a load balancer for EMQX clusters, which balances both MQTT clients and the gRPC calls of EMQX's hooks.
@@ -113,7 +113,7 @@ address. For troubleshooting, start with mqedge status.`,
 			return err
 		},
 	}
-	// With cobra's own flag, every command would compute the text, and load libcrypto for it.
+	// Cobra's own --version needs its text in advance. That text names the RSA signer, so every command would load libcrypto.
 	root.Flags().BoolVarP(&showVersion, "version", "v", false, "print the version")
 	addGroup(root, "Set up and run:", newInit(), newRun(), newDemo(), newCheck(), newDoctor(), newExplain(), newImport(), newKeygen())
 	addGroup(root, "Monitor an edge:", newStatus(), newTop(), newEvents(), newMembers(), newForget(), newHealth())

@@ -23,7 +23,7 @@ check that all edges are alive before you drain a node.`,
 		Example: "  mqedge members\n  mqedge members --admin 10.0.0.2:9901 --token-file /etc/mqedge/admin.token",
 		Args:    takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.runRequest(func(ctx context.Context, c *admin.Client) error {
 				members, err := c.Members(ctx)
 				if err != nil {
 					return err

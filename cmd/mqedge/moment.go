@@ -17,7 +17,7 @@ func (m moment) Set(text string) error {
 	}
 	for _, layout := range []string{time.TimeOnly, "15:04"} {
 		if clock, err := time.Parse(layout, text); err == nil {
-			*m.Time = latestAt(clock, time.Now())
+			*m.Time = lastOccurrence(clock, time.Now())
 			return nil
 		}
 	}
@@ -30,8 +30,8 @@ func (m moment) Set(text string) error {
 	return errors.New("write a duration such as 10m or 24h, or a time such as 12:00, '2026-05-04 12:00' or 2026-05-04T12:00:00Z")
 }
 
-// latestAt returns when the time of day was last that of clock, which may have been yesterday.
-func latestAt(clock, now time.Time) time.Time {
+// lastOccurrence returns the most recent occurrence of clock's time of day: today, or else yesterday.
+func lastOccurrence(clock, now time.Time) time.Time {
 	t := time.Date(now.Year(), now.Month(), now.Day(), clock.Hour(), clock.Minute(), clock.Second(), 0, now.Location())
 	if t.After(now) {
 		return t.AddDate(0, 0, -1)

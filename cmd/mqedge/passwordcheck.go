@@ -13,20 +13,21 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
-// While a node accepts a wrong password, the pause between two challenges doubles. Each of them is a failed login at the other nodes.
+// A challenge is a test login with a wrong password. While a node accepts it, the pause between two challenges doubles, because each
+// challenge also causes a failed login at the other nodes.
 const (
 	firstChallengePause = time.Second
 	maxChallengePause   = 30 * time.Second
 )
 
-// passwordCheck is the last condition for a returning node: it must not accept a wrong password that the other nodes refuse. That needs
-// no report about hooks, so it also works if a sidecar without gossip serves them.
+// passwordCheck is the last condition for a returning node: it must not accept a wrong password that the other nodes refuse. This also
+// reveals a missing authentication hook if a sidecar serves the hooks, and has no gossip by which to report that.
 type passwordCheck struct {
 	challenge func(context.Context) (admin.Challenge, error)
 
 	passed     bool             // The latest challenge has found nothing, and the node has been fit in every other way since.
 	found      fitness.Findings // What the latest challenge has found.
-	unanswered fitness.Findings // Where it has shown nothing.
+	unanswered fitness.Findings // Where the latest challenge was inconclusive, because nodes did not respond.
 	err        error            // Why the edge could not be asked.
 	pause      time.Duration
 	next       time.Time // When the next challenge is due.
@@ -36,7 +37,7 @@ func newPasswordCheck(c *admin.Client, t intent.Target) *passwordCheck {
 	return &passwordCheck{challenge: func(ctx context.Context) (admin.Challenge, error) { return c.Challenge(ctx, t) }}
 }
 
-// await is [fitnessWatch.until] with the challenge after the rule. A node that is still booting gets no challenge.
+// await waits until both the rule and the challenge pass. The rule comes first, so a node that is still booting gets no challenge.
 func (p *passwordCheck) await(ctx context.Context, w fitnessWatch, rule fitnessRule, timeout time.Duration, errs io.Writer) error {
 	withChallenge := func(f maintenance.Fitness) fitness.Findings {
 		if found := rule(f); len(found) > 0 {
@@ -45,7 +46,7 @@ func (p *passwordCheck) await(ctx context.Context, w fitnessWatch, rule fitnessR
 		}
 		return p.findings(ctx)
 	}
-	err := w.until(ctx, withChallenge, timeout, errs)
+	err := w.awaitNoFindings(ctx, withChallenge, timeout, errs)
 	if err == nil && p.err != nil {
 		return fmt.Errorf("cannot test whether the node checks passwords: %w", p.err)
 	}

@@ -13,8 +13,8 @@ import (
 
 func newRebalance() *cobra.Command {
 	var f adminFlags
-	var covered coverage
-	var how admin.Drain
+	var missedEdges coverageWarnings
+	var options admin.Drain
 	var cancel bool
 	var over time.Duration
 	cmd := &cobra.Command{
@@ -31,21 +31,21 @@ The exit code is 4 if an edge runs a version that is too old for --cancel or --f
 		ValidArgsFunction: f.complete(upstreamNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("over") {
-				how.Over = &over
+				options.Over = &over
 			}
-			return f.askEdges(&covered, func(ctx context.Context, c *admin.Client) error {
+			return f.runShared(&missedEdges, func(ctx context.Context, c *admin.Client) error {
 				if cancel {
-					result, err := c.CancelRebalance(ctx, args[0], how.Local)
-					result.On = covered.narrow(ctx, c, result.On)
+					result, err := c.CancelRebalance(ctx, args[0], options.Local)
+					result.On = missedEdges.actualScope(ctx, c, result.On)
 					return concludeOverride(cmd.OutOrStdout(), "--cancel", args[0]+": rebalance canceled", result, err)
 				}
-				result, err := c.Rebalance(ctx, args[0], how)
+				result, err := c.Rebalance(ctx, args[0], options)
 				if err != nil {
 					return err
 				}
-				result.On = covered.narrow(ctx, c, result.On)
+				result.On = missedEdges.actualScope(ctx, c, result.On)
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
-				if err == nil && how.Force {
+				if err == nil && options.Force {
 					return checkOverride("--force", result.Override)
 				}
 				return err
@@ -54,8 +54,8 @@ The exit code is 4 if an edge runs a version that is too old for --cancel or --f
 	}
 	f.add(cmd)
 	cmd.Flags().Var(seconds{&over}, "over", "spread the rebalance over this `TIME`, such as 10m, instead of drain.over")
-	cmd.Flags().BoolVar(&how.Local, "local", false, "rebalance this edge only, not all edges of the gossip cluster")
-	cmd.Flags().BoolVar(&how.Force, "force", false, forceUsage)
+	cmd.Flags().BoolVar(&options.Local, "local", false, "rebalance this edge only, not all edges of the gossip cluster")
+	cmd.Flags().BoolVar(&options.Force, "force", false, forceUsage)
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "end a rebalance that this command has started")
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		return cmp.Or(exclusive("cancel", "force")(cmd, args), exclusive("cancel", "over")(cmd, args))

@@ -37,7 +37,7 @@ Each edge knows only its own connections, so run the command on every edge.`,
 			if limit < 1 {
 				return errors.New("--limit must be at least 1")
 			}
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.runRequest(func(ctx context.Context, c *admin.Client) error {
 				report, err := c.Reconnects(ctx, clientID, limit)
 				if err != nil {
 					return err

@@ -39,14 +39,14 @@ handshake, its client id is unknown. Use --address to find such a client.`,
 			case cmd.Flags().Changed("since") && query.Since <= 0:
 				return errors.New("--since must be more than 0, such as 10m")
 			}
-			if query.Filter, err = filterOf(cmd); err != nil {
+			if query.Filter, err = parseFilter(cmd); err != nil {
 				return err
 			}
-			by, err := byOf(cmd, true)
+			by, err := parseGroupBy(cmd, forRefused)
 			if err != nil {
 				return err
 			}
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.runRequest(func(ctx context.Context, c *admin.Client) error {
 				if by != "" {
 					return countRefused(ctx, c, cmd.OutOrStdout(), query, by, asJSON)
 				}
@@ -63,7 +63,7 @@ handshake, its client id is unknown. Use --address to find such a client.`,
 	}
 	f.add(cmd)
 	f.addFilters(cmd, amongRefused)
-	f.addBy(cmd, true)
+	f.addGroupBy(cmd, forRefused)
 	cmd.Flags().StringVar(&query.Reason, "reason", "", "select clients that were refused for this `REASON`, such as tls_failed")
 	cmd.Flags().Var(momentAgo{seconds{&query.Since}}, "since", "show only attempts since this `TIME`: a duration such as 10m, a time of day, or a date")
 	cmd.Flags().IntVar(&query.Limit, "limit", query.Limit, "show at most this `NUMBER` of entries or groups")

@@ -29,7 +29,7 @@ Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors
 		Example:    "  mqedge reload\n  mqedge reload -c /etc/mqedge/mqedge.yaml --admin 127.0.0.1:9901",
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.askOrSignal(cmd, "HUP", func(ctx context.Context, c *admin.Client) error {
+			return f.runWithSignalHint(cmd, "HUP", func(ctx context.Context, c *admin.Client) error {
 				f.noteOtherConfig(ctx, c)
 				result, err := c.Reload(ctx)
 				if err != nil {

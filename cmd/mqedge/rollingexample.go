@@ -23,7 +23,7 @@ func explainMissingNodes(cmd *cobra.Command, f *adminFlags) error {
 	}
 	errs := cmd.ErrOrStderr()
 	err := reportNow(errs, &failure{exitUsage, fmt.Errorf("%w, and a command that restarts it", rolling.ErrNoNodes)})
-	line := rollingLine(cmd, example.Nodes, example.Command, givenFlags(cmd, "dry-run")...)
+	line := rollingCommandLine(cmd, example.Nodes, example.Command, givenFlags(cmd, "dry-run")...)
 	printCommands(errs, "You can copy this line, which has this edge's nodes and restarts them one at a time:", admin.Printable(line))
 	fmt.Fprintln(errs, example.Assumption)
 	fmt.Fprintln(errs, "To restart EMQX in another way, change the command after --. To run only the checks, add --dry-run before --.")

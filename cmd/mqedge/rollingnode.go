@@ -22,7 +22,7 @@ import (
 const (
 	// defaultNodeTimeout is how long a node may take to return. That is enough for the reboot of a server.
 	defaultNodeTimeout = 10 * time.Minute
-	// opaqueReturnTime is how long the clients of protocol tcp get to reconnect. The slowest common library pauses for 10 s.
+	// opaqueReturnTime is how long opaque clients, those of protocol tcp, get to reconnect. The slowest common library pauses for 10 s.
 	opaqueReturnTime = 15 * time.Second
 )
 
@@ -30,14 +30,15 @@ const (
 type restartStage uint8
 
 const (
-	stageUntouched restartStage = iota
-	stageDrained                // The node has not been restarted.
-	stageCommanded              // It is drained, and the operator's command has been started, perhaps in an earlier run.
-	stageUndrained              // Its drain has ended, but it was not seen to serve.
+	stageUntouched    restartStage = iota
+	stageDrained                   // The node has not been restarted.
+	stageCommanded                 // It is drained, and the operator's command has been started, perhaps in an earlier run.
+	stageEnabledAgain              // Its drain has ended, by this command or otherwise, but it was not yet seen to serve.
 	stageServing
 )
 
-// nodeRestart is one node's part of a rolling restart.
+// nodeRestart is one node's part of a rolling restart: check the cluster, drain the node, run the operator's command, wait until the node
+// is fit (passes its checks), and enable it.
 type nodeRestart struct {
 	cmd    *cobra.Command
 	client *admin.Client
@@ -46,13 +47,13 @@ type nodeRestart struct {
 	position string // Such as [2/3].
 	target   intent.Target
 	command  rolling.Command
-	resumes  bool // The node may be drained already.
+	resumes  bool // With --resume, the first node may be drained already.
 	cluster  fitness.Cluster
 	drain    drain
 
 	stage          restartStage
 	commandStarted bool // This run has started the operator's command. With --resume, the stage alone does not show that.
-	restartSeen    bool // The node has restarted since, and has passed all checks before the password challenge.
+	restartSeen    bool // The node has restarted since that command, and is fit, apart from the [passwordCheck].
 }
 
 func (n *nodeRestart) run(ctx context.Context) error {
@@ -60,7 +61,7 @@ func (n *nodeRestart) run(ctx context.Context) error {
 		return err
 	}
 	n.awaitOpaqueClients(ctx)
-	before, err := n.checkAgain(ctx)
+	before, err := n.checkAfterDrain(ctx)
 	if err != nil {
 		return err
 	}
@@ -74,23 +75,24 @@ func (n *nodeRestart) run(ctx context.Context) error {
 		n.restartSeen = len(found) == 0
 		return found
 	}
-	if err := newPasswordCheck(n.client, n.target).await(ctx, n.report, pending, n.returnTimeout(), n.cmd.ErrOrStderr()); err != nil {
+	passwords := newPasswordCheck(n.client, n.target)
+	if err := passwords.await(ctx, n.report, pending, n.returnTimeout(), n.cmd.ErrOrStderr()); err != nil {
 		return err
 	}
 	return n.enable(ctx)
 }
 
-// forecast is the dry run.
-func (n *nodeRestart) forecast(ctx context.Context) error {
+// printForecast implements --dry-run.
+func (n *nodeRestart) printForecast(ctx context.Context) error {
 	n.say("would be drained, and restarted with: " + n.command.String())
-	return n.drain.forecast(ctx, n.cmd, n.client, n.target)
+	return n.drain.printForecast(ctx, n.cmd, n.client, n.target)
 }
 
 func (n *nodeRestart) checkAndDrain(ctx context.Context) error {
 	if n.resumes {
 		n.stage = stageCommanded
 	}
-	report, err := fitnessWatch(n.report).current(ctx)
+	report, err := fitnessWatch(n.report).fetchWithRetry(ctx)
 	if err != nil {
 		return err
 	}
@@ -99,7 +101,7 @@ func (n *nodeRestart) checkAndDrain(ctx context.Context) error {
 	}
 	n.say("draining, which leaves " + numtext.Count(fitness.Remaining(report), "fit node"))
 	err = n.drain.run(ctx, n.cmd, n.client, n.target)
-	if n.drain.mayApply {
+	if n.drain.mayBeInForce { // A drain can outlive an error, such as a timeout.
 		n.stage = max(n.stage, stageDrained)
 	}
 	return err
@@ -114,7 +116,8 @@ func (n *nodeRestart) awaitOpaqueClients(ctx context.Context) {
 	}
 }
 
-// checkBeforeDrain returns why the node must not be drained. The earlier nodes are assumed to be fit.
+// checkBeforeDrain returns why the node must not be drained. While planning, earlier lists the nodes that will be restarted first,
+// which are assumed to be fit by then.
 func (n *nodeRestart) checkBeforeDrain(report maintenance.Fitness, earlier []string) error {
 	if found := fitness.Drained(report); len(found) > 0 && !n.resumes {
 		return fmt.Errorf("%s, perhaps by somebody else; enable it, or list it first and add --resume", found)
@@ -122,9 +125,10 @@ func (n *nodeRestart) checkBeforeDrain(report maintenance.Fitness, earlier []str
 	return n.checkCluster(report, earlier)
 }
 
-// checkAgain returns the last report before the command. A drain can take long, and its clients may have overloaded another node.
-func (n *nodeRestart) checkAgain(ctx context.Context) (maintenance.Fitness, error) {
-	report, err := fitnessWatch(n.report).current(ctx)
+// checkAfterDrain checks the cluster again, because a drain can take long, and its clients may have overloaded another node. It returns the
+// last report before the operator's command.
+func (n *nodeRestart) checkAfterDrain(ctx context.Context) (maintenance.Fitness, error) {
+	report, err := fitnessWatch(n.report).fetchWithRetry(ctx)
 	if err != nil {
 		return report, err
 	}
@@ -176,15 +180,16 @@ func (n *nodeRestart) runCommand(ctx context.Context) error {
 	return fmt.Errorf("the command failed: %w", err)
 }
 
-// enable ends the drain, and waits until all edges use the node. A drain hides some faults, such as an evacuation.
+// enable ends the drain, and waits until all edges use the node. Some faults, such as a running EMQX node evacuation, show only
+// after the drain has ended.
 func (n *nodeRestart) enable(ctx context.Context) error {
-	change, err := n.client.Enable(context.WithoutCancel(ctx), n.target, false) // After Ctrl-C, the result would be unknown.
+	change, err := n.client.Enable(context.WithoutCancel(ctx), n.target, onAllEdges) // If canceled, the outcome would be unknown.
 	if err != nil {
 		return err
 	}
-	n.stage = stageUndrained
+	n.stage = stageEnabledAgain
 	warnUnsaved(n.cmd.ErrOrStderr(), change.Unsaved)
-	if err := fitnessWatch(n.report).until(ctx, fitness.NotServing, n.returnTimeout(), n.cmd.ErrOrStderr()); err != nil {
+	if err := fitnessWatch(n.report).awaitNoFindings(ctx, fitness.NotServing, n.returnTimeout(), n.cmd.ErrOrStderr()); err != nil {
 		return err
 	}
 	n.stage = stageServing
@@ -192,7 +197,8 @@ func (n *nodeRestart) enable(ctx context.Context) error {
 	return nil
 }
 
-// verifyDrain corrects the stage after a failure. Another command may have ended the drain, or the restart of an edge without a state file.
+// verifyDrain corrects the stage after a failure. The drain may be gone, because another command has ended it, or because an edge without
+// a state file has restarted.
 func (n *nodeRestart) verifyDrain(ctx context.Context) {
 	if n.stage == stageUntouched {
 		return
@@ -201,9 +207,9 @@ func (n *nodeRestart) verifyDrain(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	report.Edges = report.Edges[:1] // Gossip may not have told the others yet.
+	report.Edges = report.Edges[:1] // Keep only the edge that this command talks to. Gossip may not have told the others yet.
 	if len(fitness.Undrained(report)) > 0 {
-		n.stage = stageUndrained
+		n.stage = stageEnabledAgain
 	}
 }
 
@@ -211,11 +217,11 @@ func (n *nodeRestart) returnTimeout() time.Duration {
 	return cmp.Or(n.drain.wait.timeout, defaultNodeTimeout)
 }
 
-// report returns what the edges know about the device upstreams that contain the node.
+// report is a [fitnessWatch] for the upstreams that serve devices and contain the node. Other upstreams cannot stop the restart.
 func (n *nodeRestart) report(ctx context.Context) (maintenance.Fitness, error) {
-	all, err := n.client.Fitness(ctx, n.target, false)
-	deciding, _ := fitness.Split(all)
-	return deciding, err
+	all, err := n.client.Fitness(ctx, n.target, onAllEdges)
+	deviceUpstreams, _ := fitness.Split(all)
+	return deviceUpstreams, err
 }
 
 func (n *nodeRestart) say(text string) {

@@ -15,6 +15,9 @@ import (
 )
 
 // plan checks all nodes before the first is drained, so that a mistake in the last argument does not leave a cluster half upgraded.
+//
+// Only a node's device upstreams, which contain the node and serve MQTT clients, must stay fit. [fitness.Split] separates them from the
+// other upstreams, whose faults cause only warnings.
 func (r *rollingRestart) plan(ctx context.Context, cmd *cobra.Command, c *admin.Client) (restarts []*nodeRestart, err error) {
 	var earlier, warnings []string
 	for i, node := range r.nodes {
@@ -31,15 +34,16 @@ func (r *rollingRestart) plan(ctx context.Context, cmd *cobra.Command, c *admin.
 		if slices.Contains(earlier, n.name) {
 			return nil, &failure{exitUsage, fmt.Errorf("node %s is listed twice", admin.Printable(n.name))}
 		}
-		report, err := watchFitness(c, n.target, false).current(ctx)
+		report, err := watchFitness(c, n.target, onAllEdges).fetchWithRetry(ctx)
 		if err != nil {
 			return nil, err
 		}
-		deciding, _ := fitness.Split(report)
-		n.cluster = fitness.Cluster{Start: deciding, Ignored: r.ignored}
-		if err := n.checkBeforeDrain(deciding, earlier); err != nil {
+		deviceUpstreams, _ := fitness.Split(report)
+		n.cluster = fitness.Cluster{Start: deviceUpstreams, Ignored: r.ignored}
+		if err := n.checkBeforeDrain(deviceUpstreams, earlier); err != nil {
 			return nil, err
 		}
+		// An endpoint without the configuration key `node` may be another port of this node, which the drain would miss.
 		if found := n.cluster.Doubtful(report); len(found) > 0 {
 			return nil, fmt.Errorf("the restart of %s may disconnect the clients of %s; set the key node on each such endpoint and reload, "+
 				"or add --ignore ADDRESS if it is another server", admin.Printable(n.name), found)
@@ -59,18 +63,19 @@ func (r *rollingRestart) plan(ctx context.Context, cmd *cobra.Command, c *admin.
 // findNode returns the node that an operator has named, and its full name. An endpoint stands for its whole node, because a restart
 // closes all ports.
 func findNode(ctx context.Context, c *admin.Client, typed string) (t intent.Target, name string, err error) {
-	report, err := watchFitness(c, intent.Target{Node: typed}, true).current(ctx)
-	if mayBeEndpoint := exitCodeOf(err) == exitFailed; mayBeEndpoint {
+	report, err := watchFitness(c, intent.Target{Node: typed}, onThisEdge).fetchWithRetry(ctx)
+	if mayBeEndpoint := exitCodeOf(err) == exitFailed; mayBeEndpoint { // "No such node" has no exit code of its own.
 		nodeErr := err
-		if report, err = watchFitness(c, intent.Target{Endpoint: typed}, true).current(ctx); err != nil {
+		if report, err = watchFitness(c, intent.Target{Endpoint: typed}, onThisEdge).fetchWithRetry(ctx); err != nil {
 			return t, "", nodeErr
 		}
 	}
 	if err != nil {
 		return t, "", err
 	}
-	deciding, _ := fitness.Split(report)
-	endpoints := fitness.Targeted(deciding.Edges[0])
+	deviceUpstreams, _ := fitness.Split(report)
+	thisEdge := deviceUpstreams.Edges[0]
+	endpoints := fitness.Targeted(thisEdge)
 	if len(endpoints) == 0 {
 		return t, "", errors.New(typed + " is in no upstream for MQTT clients; restart other servers between `mqedge drain --unless-last --wait` " +
 			"and `mqedge enable --wait`")
@@ -85,7 +90,7 @@ func findNode(ctx context.Context, c *admin.Client, typed string) (t intent.Targ
 	return intent.Target{Upstream: e.Upstream, Endpoint: e.Endpoint.Endpoint}, fitness.NameOf(e), nil
 }
 
-// warningsAbout returns what the operator should know about the restart of a node, although it does not prevent that.
+// warningsAbout returns the risks that do not prevent the restart of a node.
 func (r *rollingRestart) warningsAbout(node string, report maintenance.Fitness) (warnings []string) {
 	if report.Alone {
 		warnings = append(warnings, "only this edge is covered, because it does not use gossip: the clients of other edges are disconnected, "+
@@ -97,8 +102,8 @@ func (r *rollingRestart) warningsAbout(node string, report maintenance.Fitness) 
 	if len(r.nodes) > 1 && !r.command.HasPlaceholder() {
 		warnings = append(warnings, "the command has no {}, so it is the same for every node")
 	}
-	deciding, others := fitness.Split(report)
-	for _, e := range deciding.Edges {
+	deviceUpstreams, others := fitness.Split(report)
+	for _, e := range deviceUpstreams.Edges {
 		if len(e.Endpoints) == 0 {
 			warnings = append(warnings, fmt.Sprintf("edge %s has no node %s; if it has another name there, its clients may be disconnected", e.Edge, node))
 		}
@@ -130,13 +135,14 @@ func hookWarnings(ctx context.Context, c *admin.Client, restarts []*nodeRestart)
 	return warnings
 }
 
-// remoteUpstream is an upstream that only other edges have, with one of them.
+// remoteUpstream is an upstream that only other edges have. edge names one of those edges.
 type remoteUpstream struct{ name, edge string }
 
 // affectedUpstreams returns the device upstreams that contain one of the nodes.
 func affectedUpstreams(restarts []*nodeRestart) (here []string, elsewhere []remoteUpstream) {
 	for _, n := range restarts {
-		for _, e := range n.cluster.Start.Edges[0].Endpoints {
+		thisEdge := n.cluster.Start.Edges[0]
+		for _, e := range thisEdge.Endpoints {
 			here = append(here, e.Upstream)
 		}
 	}
@@ -144,10 +150,12 @@ func affectedUpstreams(restarts []*nodeRestart) (here []string, elsewhere []remo
 	here = slices.Compact(here)
 	listed := slices.Clone(here)
 	for _, n := range restarts {
-		for _, edge := range n.cluster.Start.Edges[1:] {
+		otherEdges := n.cluster.Start.Edges[1:]
+		for _, edge := range otherEdges {
 			for _, e := range edge.Endpoints {
 				if !slices.Contains(listed, e.Upstream) {
-					listed, elsewhere = append(listed, e.Upstream), append(elsewhere, remoteUpstream{e.Upstream, edge.Edge})
+					listed = append(listed, e.Upstream)
+					elsewhere = append(elsewhere, remoteUpstream{name: e.Upstream, edge: edge.Edge})
 				}
 			}
 		}

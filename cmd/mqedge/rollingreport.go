@@ -39,63 +39,67 @@ func summaryOf(restarts []*nodeRestart, took time.Duration) string {
 	return text + "."
 }
 
-// printRecovery says in which state a failure has left a node, and how to continue or to give up. Remaining begins with that node.
+// printRecovery says in which state a failure has left a node, and how to continue or to give up. remaining[0] is that node.
 func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remaining []rolling.Node) {
 	w := cmd.ErrOrStderr()
-	again, resume := rollingLine(cmd, remaining, r.command), rollingLine(cmd, remaining, r.command, "--resume")
-	enableWhenFit := followUp(cmd, append([]string{"enable", n.name, "--wait"}, givenFlags(cmd, "timeout")...)...)
-	if tooManyAbsent := !n.drain.wait.overdue.isTolerable(); tooManyAbsent && len(remaining) > 1 { // The error suggests that flag.
+	rerunCommand := rollingCommandLine(cmd, remaining, r.command)
+	resumeCommand := rollingCommandLine(cmd, remaining, r.command, "--resume")
+	enableWhenFit := followUpCommand(cmd, append([]string{"enable", n.name, "--wait"}, givenFlags(cmd, "timeout")...)...)
+	// If too many drained clients have not reconnected, the drain's error has suggested a higher --max-absent-percent. That limit would
+	// also let the later nodes lose more sessions.
+	if tooManyAbsent := !n.drain.wait.overdue.isTolerable(); tooManyAbsent && len(remaining) > 1 {
 		fmt.Fprintf(w, "If you raise --%s, list only %s, and then restart the other nodes without that flag.\n"+
 			"Otherwise their absent clients are given up too.\n", maxAbsentFlag, admin.Printable(remaining[0].String()))
 	}
-	if n.commandStarted && !n.restartSeen && n.stage == stageCommanded {
+	if mayStillRestart := n.commandStarted && !n.restartSeen && n.stage == stageCommanded; mayStillRestart {
 		warnAboutPendingRestart(w, n.name)
 	}
 	switch {
 	case n.stage == stageUntouched:
-		printCommands(w, n.name+" was not drained, so there is nothing to undo. To continue:", again)
+		printCommands(w, n.name+" was not drained, so there is nothing to undo. To continue:", rerunCommand)
 		return
-	case n.stage == stageUndrained:
-		printCommands(w, n.name+" is not drained now, and may get clients. To take it out of service:", followUp(cmd, "drain", n.name))
-		printCommands(w, "Then, to restart it and continue:", resume)
+	case n.stage == stageEnabledAgain:
+		printCommands(w, n.name+" is not drained now, and may get clients. To take it out of service:", followUpCommand(cmd, "drain", n.name))
+		printCommands(w, "Then, to restart it and continue:", resumeCommand)
 		return
-	case n.drain.wait.latest.Lost > 0: // Every wait fails until the node is enabled.
-		printCommands(w, n.name+" stays drained. To continue once all nodes are in the cluster:", enableWhenFit+" && "+again)
+	case n.drain.wait.latest.Lost > 0:
+		// Clients have lost their sessions. The edges remember that until the drain ends, so --resume would fail again.
+		printCommands(w, n.name+" stays drained. To continue once all nodes are in the cluster:", enableWhenFit+" && "+rerunCommand)
 	default:
-		printCommands(w, n.name+" stays drained. To restart it and continue:", resume)
+		printCommands(w, n.name+" stays drained. To restart it and continue:", resumeCommand)
 	}
 	if n.stage == stageDrained { // Only a node that was never restarted is known to be as good as before.
-		printCommands(w, "To give up, and put it back into service:", followUp(cmd, "enable", n.name))
+		printCommands(w, "To give up, and put it back into service:", followUpCommand(cmd, "enable", n.name))
 	} else {
 		printCommands(w, "To give up, and put it back into service once it is fit:", enableWhenFit)
 	}
 }
 
-// warnAboutPendingRestart comes before the commands that continue or give up, once the operator's command has been started. That command
-// may have failed here and still restart the node: `ssh HOST reboot` exits with 255 when the host closes the connection, seconds before
-// EMQX stops. `enable --wait` would find the node fit during those seconds, and send clients to it.
+// warnAboutPendingRestart warns that the operator's command may still restart the node, even if it has failed here: `ssh HOST reboot`
+// exits with 255 when the host closes the connection, seconds before EMQX stops. `enable --wait` would find the node fit during those
+// seconds, and send clients to it.
 func warnAboutPendingRestart(w io.Writer, node string) {
 	const warning = "Your command may still be running on the host of %[1]s, or may have begun a reboot, even if it has failed here.\n" +
 		"If so, first wait until %[1]s has stopped and started again. Until it stops, it looks fit, and would get clients if you enabled it.\n"
 	fmt.Fprintf(w, warning, admin.Printable(node))
 }
 
-// rollingLine returns a rolling-restart of some nodes. It has the flags of the running command, and further ones.
-func rollingLine(cmd *cobra.Command, nodes []rolling.Node, restart rolling.Command, flags ...string) string {
+// rollingCommandLine returns a rolling-restart command line for nodes, with this run's flags and the extra flags.
+func rollingCommandLine(cmd *cobra.Command, nodes []rolling.Node, restart rolling.Command, flags ...string) string {
 	words := append([]string{cmd.Name()}, flags...)
 	for _, n := range nodes {
 		words = append(words, n.String())
 	}
 	words = append(words, givenFlags(cmd, "over", "timeout", "return-timeout", maxAbsentFlag, "ignore", "rebalance")...)
-	return followUp(cmd, words...) + " -- " + restart.String()
+	return followUpCommand(cmd, words...) + " -- " + restart.String()
 }
 
-// followUp returns an mqedge command that reaches the same edge as the running one.
-func followUp(cmd *cobra.Command, words ...string) string {
+// followUpCommand returns an mqedge command line that contacts the same edge as this run does.
+func followUpCommand(cmd *cobra.Command, words ...string) string {
 	return rolling.Command(slices.Concat([]string{"mqedge"}, words, givenFlags(cmd, "admin", "token-file", "config"))).String()
 }
 
-// givenFlags returns those of some flags that the command line has, with their values.
+// givenFlags returns the named flags that the user has set, as arguments such as "--timeout", "5m".
 func givenFlags(cmd *cobra.Command, names ...string) (words []string) {
 	for _, name := range names {
 		flag := cmd.Flags().Lookup(name)
@@ -105,7 +109,7 @@ func givenFlags(cmd *cobra.Command, names ...string) (words []string) {
 		switch value := flag.Value.(type) {
 		case pflag.SliceValue:
 			words = append(words, "--"+name, strings.Join(value.GetSlice(), ","))
-		case seconds: // Its own text is empty for zero.
+		case seconds: // Its String method returns "" for zero.
 			words = append(words, "--"+name, numtext.Duration(*value.Duration))
 		default:
 			if value.Type() != "bool" {

@@ -25,7 +25,7 @@ func TestTheCommandsAfterAFailureFitTheStateOfTheNode(t *testing.T) {
 		"not drained":   {stageUntouched, 0, again},
 		"not restarted": {stageDrained, 0, resume + "mqedge enable n2 --admin edge:1\n"},
 		"restarted":     {stageCommanded, 0, resume + "mqedge enable n2 --wait --admin edge:1\n"},
-		"drain ended":   {stageUndrained, 0, "mqedge drain n2 --admin edge:1\n" + resume},
+		"drain ended":   {stageEnabledAgain, 0, "mqedge drain n2 --admin edge:1\n" + resume},
 		"sessions lost": {stageDrained, 1, "mqedge enable n2 --wait --admin edge:1 && " + again + "mqedge enable n2 --admin edge:1\n"},
 	} {
 		var errs, got strings.Builder

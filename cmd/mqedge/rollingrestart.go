@@ -22,7 +22,7 @@ import (
 func newRollingRestart() *cobra.Command {
 	var f adminFlags
 	var over time.Duration
-	forEachNode := wait{on: true, logs: true, returnTime: maintenance.DefaultReturnTime, maxAbsent: defaultMaxAbsent}
+	forEachNode := wait{enabled: true, logsProgress: true, returnTime: maintenance.DefaultReturnTime, maxAbsent: defaultMaxAbsent}
 	r := rollingRestart{drain: drain{yes: true, wait: forEachNode}}
 	cmd := &cobra.Command{
 		Use:   "rolling-restart [flags] NODE[=VALUE]... -- COMMAND...",
@@ -60,10 +60,11 @@ not become fit in time.`,
 				return err
 			}
 			if cmd.Flags().Changed("over") {
-				r.drain.how.Over = &over
+				r.drain.options.Over = &over
 			}
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
-				// Ctrl-C also ends a program that reads the output, such as tee. Standard error must still say how to continue.
+			return f.runRequest(func(ctx context.Context, c *admin.Client) error {
+				// Ctrl-C also ends a program that reads the output, such as tee. The next write would then kill this process with
+				// SIGPIPE, before standard error says how to continue.
 				signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 				ctx, stop := untilHangup(ctx)
 				defer stop()
@@ -123,7 +124,7 @@ func (r *rollingRestart) run(ctx context.Context, cmd *cobra.Command, c *admin.C
 
 func forecastRestarts(ctx context.Context, restarts []*nodeRestart, out io.Writer) error {
 	for _, n := range restarts {
-		if err := n.forecast(ctx); err != nil {
+		if err := n.printForecast(ctx); err != nil {
 			return err
 		}
 	}
@@ -139,14 +140,14 @@ func (r *rollingRestart) rebalanceUpstreams(ctx context.Context, cmd *cobra.Comm
 	var failed error
 	for _, upstream := range here {
 		if r.rebalance {
-			result, err := c.Rebalance(ctx, upstream, r.drain.how)
+			result, err := c.Rebalance(ctx, upstream, r.drain.options)
 			if err == nil {
 				fmt.Fprintln(out, result)
 				continue
 			}
 			failed = fmt.Errorf("all nodes were restarted, but upstream %s cannot be rebalanced: %w", admin.Printable(upstream), err)
 		}
-		suggested = append(suggested, followUp(cmd, slices.Concat([]string{"rebalance", upstream}, givenFlags(cmd, "over"))...))
+		suggested = append(suggested, followUpCommand(cmd, slices.Concat([]string{"rebalance", upstream}, givenFlags(cmd, "over"))...))
 	}
 	for _, u := range elsewhere {
 		suggested = append(suggested, fmt.Sprintf("%s    # on %s", rolling.Command{"mqedge", "rebalance", u.name}, u.edge))

@@ -13,7 +13,7 @@ import (
 
 func newRoute() *cobra.Command {
 	var f adminFlags
-	var covered coverage
+	var missedEdges coverageWarnings
 	var local, force, asJSON bool
 	cmd := &cobra.Command{
 		Use:        "route LISTENER [UPSTREAM SHARE]",
@@ -43,10 +43,10 @@ mqedge route LISTENER --force.`,
 		},
 		ValidArgsFunction: f.complete(listenerNames, routeNames, oneOf("file\tthe share in the configuration file")),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.askEdges(&covered, func(ctx context.Context, c *admin.Client) error {
+			return f.runShared(&missedEdges, func(ctx context.Context, c *admin.Client) error {
 				if force {
 					result, err := c.ForceReroute(ctx, args[0], local)
-					result.On = covered.narrow(ctx, c, result.On)
+					result.On = missedEdges.actualScope(ctx, c, result.On)
 					return concludeOverride(cmd.OutOrStdout(), "--force", args[0]+": move forced", result, err)
 				}
 				if len(args) == 1 {
@@ -68,7 +68,7 @@ mqedge route LISTENER --force.`,
 					return err
 				}
 				if !local {
-					covered.check(ctx, c)
+					missedEdges.collect(ctx, c)
 				}
 				defer warnUnsaved(cmd.ErrOrStderr(), result.Unsaved)
 				if asJSON {

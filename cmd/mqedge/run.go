@@ -68,18 +68,19 @@ func run(file string, isDefault bool) error {
 	signal.Ignore(syscall.SIGPIPE) // keep serving if the reader of the log ends
 
 	sockets := systemd.Sockets()
-	program, noProgram := upgrade.Program()
+	program, programErr := upgrade.Program()
 	predecessor, err := upgrade.Inherit()
 	if err != nil {
 		return startFailure(err)
 	}
 	upgrades := make(upgradeRequests)
 	cores := runtime.GOMAXPROCS(0)
+	inContainer := upgrade.CheckContainer(predecessor) != nil // The error says that a container would end with this process.
 	options := edge.Options{
 		Version: version(), GoVersion: runtime.Version(), Program: program, Loops: eventLoops(cores), PaceGC: os.Getenv("GOGC") == "",
 		RecoverPanics: true, WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
-		ConfigFile: file, InContainer: upgrade.CheckContainer(predecessor) != nil, Launched: time.Now(),
-		Predecessor: predecessor, Sockets: sockets, Holder: holder, Upgrade: upgrades.ask,
+		ConfigFile: file, InContainer: inContainer, Launched: time.Now(),
+		Predecessor: predecessor, Sockets: sockets, Holder: portOwner, Upgrade: upgrades.send,
 		Stop: sync.OnceFunc(func() { signals <- syscall.SIGTERM }), // a second signal would end it at once
 	}
 	s, err := startUnlessInterrupted(options, signals)
@@ -89,8 +90,8 @@ func run(file string, isDefault bool) error {
 	if err != nil {
 		return startFailure(err)
 	}
-	if noProgram != nil {
-		s.edge.Log().Warn("upgrades are not possible, because the path of the program is unknown", "error", noProgram)
+	if programErr != nil {
+		s.edge.Log().Warn("upgrades are not possible, because the path of the program is unknown", "error", programErr)
 	}
 	if options.Loops < cores {
 		s.edge.Log().Info("the memory limit reduces the number of event loops", "loops", options.Loops, "cores", cores,
@@ -131,14 +132,14 @@ func startFailure(err error) *failure {
 // eventLoops returns the number of event loops: one for each core, as far as the memory limit allows. It changes GOMAXPROCS.
 func eventLoops(cores int) int {
 	loops := limits.AffordableCores(cores)
-	// A loop with steady traffic keeps its processor, so other goroutines need spare ones. But the garbage collector uses every spare
-	// processor, and two of its threads would leave a single loop only a third of its core.
+	// A loop with steady traffic keeps its scheduler P, so other goroutines get two spare Ps. A single loop gets only
+	// one spare, because the garbage collector uses every spare P, and two of its threads would leave the loop only a third of its core.
 	runtime.GOMAXPROCS(loops + min(loops, 2))
 	return loops
 }
 
-// holder names the process that listens on the port of an address, or returns "" if this user cannot see it.
-func holder(addr string) string {
+// portOwner names the process that listens on the port of an address, or returns "" if this user cannot see it.
+func portOwner(addr string) string {
 	_, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return ""

@@ -21,8 +21,9 @@ import (
 const (
 	// upgradeTimeout is how long a new process may take until it serves.
 	upgradeTimeout = time.Minute
-	// lateContainer is how long a stop waits for a successor, because `docker run -d` returns before that has read its configuration.
-	lateContainer = time.Second
+	// successorWaitTimeout is how long a stop waits for a new container, because `docker run -d` returns before that container has read
+	// its configuration.
+	successorWaitTimeout = time.Second
 	// lastFlushTimeout is how long a blocked access log may delay the exit after a second signal.
 	lastFlushTimeout = 250 * time.Millisecond
 	// statusInterval is the time between two status lines for systemd.
@@ -33,36 +34,39 @@ const (
 	stuckInterval = time.Second
 )
 
-// service is a running edge with its signals, upgrades and notifications for systemd.
+// service runs an edge, handles its signals and upgrades, and notifies systemd.
+//
+// In an upgrade, a new process (the successor) takes over the open connections of the old one (the predecessor). Normally the successor
+// is a child process. In a container, a child would end with the container, so the successor must be waiting in another container.
 type service struct {
-	started
-	program string   // path of the program that an upgrade starts
-	args    []string // arguments of that program
+	startedEdge
+	program string   // The path of the program that an upgrade starts.
+	args    []string // That program's arguments.
 	systemd systemd.Notifier
 
-	draining context.Context // ends when drain is called
+	draining context.Context // Canceled by drain, which begins the graceful shutdown.
 	drain    context.CancelFunc
 
-	upgrading   bool        // used by run only
-	upgraded    chan error  // the result of an upgrade
-	reloading   sync.Mutex  // held during a reload, so that systemd gets the states in order
-	terminating atomic.Bool // SIGTERM or SIGINT arrived
+	upgrading   bool        // Only run's goroutine uses it.
+	upgraded    chan error  // Receives the result of an upgrade.
+	reloading   sync.Mutex  // Held during a reload, so that systemd gets the states in order.
+	terminating atomic.Bool // SIGTERM or SIGINT has arrived.
 	background  sync.WaitGroup
-	ended       chan struct{} // closed when the edge has stopped
+	ended       chan struct{} // Closed when the edge has stopped.
 }
 
-func newService(s started, program string, args []string) *service {
+func newService(s startedEdge, program string, args []string) *service {
 	return &service{
-		started: s, program: program, args: args, systemd: systemd.Notifier{Failed: logOnce(s.edge.Log())},
+		startedEdge: s, program: program, args: args, systemd: systemd.Notifier{Failed: logOnce(s.edge.Log())},
 		upgraded: make(chan error, 1), ended: make(chan struct{}),
 	}
 }
 
-// upgradeRequests pass requests for an upgrade to a service. Each contains a channel for the answer.
+// upgradeRequests pass the admin API's requests for an upgrade to a service. Each request is a channel for the response.
 type upgradeRequests chan chan<- error
 
-// ask returns why the service does not begin an upgrade. It waits until the service runs.
-func (r upgradeRequests) ask(ctx context.Context) error {
+// send asks the service to begin an upgrade, and returns nil or the reason for a refusal. It blocks until the service runs.
+func (r upgradeRequests) send(ctx context.Context) error {
 	answer := make(chan error, 1)
 	select {
 	case r <- answer:
@@ -94,13 +98,13 @@ func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests) {
 	s.predecessor.Serve()
 	s.background.Go(func() {
 		select {
-		case <-s.predecessor.Released(): // until then systemd ignores what this process sends
+		case <-s.predecessor.Released(): // Until the predecessor has handed over, systemd ignores this process's notifications.
 			s.notifySystemd(draining)
 		case <-draining.Done():
 		}
 	})
 	for _, sig := range s.pending {
-		s.handle(sig)
+		s.handleSignal(sig)
 	}
 	for {
 		select {
@@ -115,7 +119,7 @@ func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests) {
 		case answer := <-upgrades:
 			answer <- s.upgrade()
 		case sig := <-signals:
-			if exitNow := s.handle(sig); exitNow {
+			if exitNow := s.handleSignal(sig); exitNow {
 				s.flushAccessLog()
 				stop()
 				return // the end of the process closes the connections
@@ -130,8 +134,8 @@ func (s *service) flushAccessLog() {
 	s.edge.FlushAccessLog(ctx)
 }
 
-// handle reports whether the process must exit at once.
-func (s *service) handle(sig os.Signal) (exitNow bool) {
+// handleSignal acts on a signal. exitNow is true for a second SIGTERM or SIGINT.
+func (s *service) handleSignal(sig os.Signal) (exitNow bool) {
 	switch sig {
 	case syscall.SIGHUP:
 		go s.reload()
@@ -144,17 +148,19 @@ func (s *service) handle(sig os.Signal) (exitNow bool) {
 			return true
 		}
 		if !s.edge.Replaced() { // after an upgrade systemd watches the new process
-			s.systemd.Stopping(s.edge.LeaveWithin(), "draining")
+			maxShutdownTime := s.edge.LeaveWithin()
+			s.systemd.Stopping(maxShutdownTime, "draining")
 		}
 		s.terminate()
 	}
 	return false
 }
 
-// terminate begins the drain. If another container can take the connections, the drain follows that upgrade, whether it succeeds or not.
+// terminate begins the drain. If another container can take over the connections, it upgrades first, and run begins the drain when that
+// upgrade has succeeded or failed.
 func (s *service) terminate() {
 	serves := !s.upgrading && s.draining.Err() == nil
-	if serves && s.containerWaits() {
+	if serves && s.awaitSuccessorContainer() {
 		s.upgrade()
 	}
 	if handsOver := s.upgrading && s.inContainer(); !handsOver {
@@ -162,9 +168,10 @@ func (s *service) terminate() {
 	}
 }
 
-// containerWaits reports whether another container waits, or begins to within a moment. Clients are served meanwhile.
-func (s *service) containerWaits() bool {
-	ctx, cancel := context.WithTimeout(context.Background(), lateContainer)
+// awaitSuccessorContainer reports whether another container is ready to take over within successorWaitTimeout. Clients are served
+// meanwhile. Outside a container, Successors is nil, and its nil-safe methods return at once.
+func (s *service) awaitSuccessorContainer() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), successorWaitTimeout)
 	defer cancel()
 	s.edge.Successors().AwaitCandidate(ctx)
 	return len(s.edge.Successors().Waiting()) > 0
@@ -182,7 +189,7 @@ func (s *service) reload() {
 	s.systemd.Reloading()
 	s.edge.Reload() // The log and the status report a failure.
 	if s.draining.Err() == nil {
-		s.systemd.Ready(s.status())
+		s.systemd.Ready(s.statusText())
 	}
 }
 
@@ -206,7 +213,8 @@ func (s *service) upgrade() error {
 	return nil
 }
 
-// chooseSuccessor chooses a waiting container, or else the program's file, which may have been replaced since this process started.
+// chooseSuccessor chooses a waiting container or, outside a container, the program's file, which may have been replaced since this process
+// started.
 func (s *service) chooseSuccessor() (o edge.UpgradeOptions, err error) {
 	if s.upgrading {
 		return o, errUpgrading
@@ -216,14 +224,17 @@ func (s *service) chooseSuccessor() (o edge.UpgradeOptions, err error) {
 	if err == nil || errors.Is(err, container.ErrNobodyWaits) {
 		return o, err
 	}
-	if endsContainer := upgrade.CheckContainer(s.predecessor); endsContainer != nil {
-		return o, fmt.Errorf("%w; %w", endsContainer, err)
+	// Any other error means that no container can take over, as is normal outside a container. That leaves a child process, unless the
+	// child would end together with this process's container.
+	if containerErr := upgrade.CheckContainer(s.predecessor); containerErr != nil {
+		return o, fmt.Errorf("%w; %w", containerErr, err)
 	}
 	if s.program == "" {
 		return o, errNoProgram
 	}
-	o.Command = upgrade.Command{Path: s.program, Args: s.args, Without: systemd.Private[:]}
-	o.Serving = s.handOver
+	omittedEnvVars := systemd.Private[:]
+	o.Command = upgrade.Command{Path: s.program, Args: s.args, Without: omittedEnvVars}
+	o.Serving = s.handOver // Called once the new process serves.
 	return o, nil
 }
 
@@ -238,7 +249,7 @@ func (s *service) handOver(pid int) {
 
 // notifySystemd reports that the service is ready, starts the watchdog, and updates the status line until ctx ends.
 func (s *service) notifySystemd(ctx context.Context) {
-	s.systemd.Ready(s.status())
+	s.systemd.Ready(s.statusText())
 	timeout, err := systemd.Watchdog()
 	if err != nil {
 		s.edge.Log().Warn("cannot use the systemd watchdog", "error", err)
@@ -246,7 +257,7 @@ func (s *service) notifySystemd(ctx context.Context) {
 	if timeout > 0 {
 		s.background.Go(func() { s.notifyWatchdog(watchdogInterval(timeout)) })
 	}
-	if !systemd.Notified() {
+	if hasNotifySocket := systemd.Notified(); !hasNotifySocket {
 		return
 	}
 	t := time.NewTicker(statusInterval)
@@ -256,7 +267,7 @@ func (s *service) notifySystemd(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-t.C:
-			s.systemd.Status(s.status())
+			s.systemd.Status(s.statusText())
 		}
 	}
 }
@@ -290,11 +301,12 @@ func (s *service) notifyWatchdog(interval time.Duration) {
 	}
 }
 
-func (s *service) status() string {
+// statusText returns the line for `systemctl status`.
+func (s *service) statusText() string {
 	listeners, connections := s.edge.Load()
 	status := fmt.Sprintf("%s, %s", count(listeners, "listener"), count(connections, "connection"))
-	if taken := s.edge.Awaited(); len(taken) > 0 {
-		status += "; waiting for addresses that another process uses: " + strings.Join(taken, ", ")
+	if takenAddrs := s.edge.Awaited(); len(takenAddrs) > 0 {
+		status += "; waiting for addresses that another process uses: " + strings.Join(takenAddrs, ", ")
 	}
 	if s.edge.ReloadFailed() {
 		status += "; the latest reload failed: see the log"

@@ -17,11 +17,11 @@ import (
 	"github.com/mqedge/mqedge/internal/shellword"
 )
 
-// askOrSignal is ask for what a signal does as well. If the admin address does not answer or refuses all changes, the error says how to
-// send the signal.
-func (f *adminFlags) askOrSignal(cmd *cobra.Command, signal string, request func(context.Context, *admin.Client) error) error {
+// runWithSignalHint is like [adminFlags.runRequest], for a command with an equivalent signal, such as reload with HUP. If the admin
+// address does not respond or refuses all changes, the error tells the operator how to send that signal.
+func (f *adminFlags) runWithSignalHint(cmd *cobra.Command, signal string, request func(context.Context, *admin.Client) error) error {
 	var tried string
-	err := f.ask(func(ctx context.Context, c *admin.Client) error {
+	err := f.runRequest(func(ctx context.Context, c *admin.Client) error {
 		tried = c.Addr()
 		return request(ctx, c)
 	})
@@ -29,7 +29,8 @@ func (f *adminFlags) askOrSignal(cmd *cobra.Command, signal string, request func
 	if !ok {
 		return err
 	}
-	if admin.RefusesAllChanges(err) { // The remedies in that refusal need a reload themselves.
+	if admin.RefusesAllChanges(err) {
+		// The refusal suggests changing the admin section, but that needs a reload, which would be refused too.
 		const hint = "On the edge's host, a signal does the same as this command, and needs no token"
 		return &failure{failed.code, fmt.Errorf("%w\n%s: kill -%s PID", failed.err, hint, signal)}
 	}
@@ -37,22 +38,26 @@ func (f *adminFlags) askOrSignal(cmd *cobra.Command, signal string, request func
 		return err
 	}
 	host := new(doctor.Host)
-	if !cmd.Flags().Changed("admin") { // An address selects one mqedge, so those that run on this host are probably others.
+	// List this host's mqedge processes, but not with --admin: the operator has then chosen one mqedge, and probably means none of these.
+	if !cmd.Flags().Changed("admin") {
 		host = doctor.Read(context.Background(), doctor.Options{Offline: true})
 	}
 	return &failure{failed.code, fmt.Errorf("%w\n%s", failed.err, signalHint(signal, tried, host, "/proc"))}
 }
 
-// signalHint says how to reach each mqedge of the host: at its admin address, unless that is unknown or was tried, or else with the signal.
+// signalHint returns a suggestion for each running mqedge of the host. It suggests --admin if the process has a known admin address other
+// than the one that was just tried. Otherwise it suggests the signal.
 func signalHint(signal, tried string, host *doctor.Host, proc string) string {
 	var lines []string
 	for _, p := range host.Processes {
-		if !p.Serves() || p.Network != "" && !p.Shares { // The admin address of a container does not answer on the host.
+		namespaceKnown, sharesOurNamespace := p.Network != "", p.Shares
+		inOtherNetworkNamespace := namespaceKnown && !sharesOurNamespace
+		if !p.Serves() || inOtherNetworkNamespace { // The admin address of a container does not answer on the host.
 			continue
 		}
 		how := fmt.Sprintf("kill -%s %d", signal, p.PID)
-		c, _ := configs.Load(configOf(p, proc))
-		if addr := adminAmong(listeningAddresses(host, p.PID), c); addr != "" && !configs.BindsOverlap(addr, tried) {
+		c, _ := configs.Load(configOfProcess(p, proc))
+		if addr := guessAdminAddress(listeningAddresses(host, p.PID), c); addr != "" && !configs.BindsOverlap(addr, tried) {
 			how = "add --admin " + shellword.Quote(addr)
 		}
 		lines = append(lines, fmt.Sprintf("  %s   # %s", how, p.Command()))
@@ -72,17 +77,18 @@ func listeningAddresses(host *doctor.Host, pid int) (addresses []string) {
 	return addresses
 }
 
-// adminAmong returns which of the addresses of a process is its admin address, or "" if that is uncertain. c is its file, or nil, and may
-// have changed since the process loaded it. If only admin.bind has, the admin address is the one that the file does not explain.
-func adminAmong(open []string, c *configs.Config) string {
+// guessAdminAddress returns which of a process's listening addresses is its admin address, or "" if that is uncertain. c is the current
+// content of its configuration file, or nil. If admin.bind was edited after the process loaded the file, the admin address is the one
+// that remains after removing the addresses of the listeners and of gossip.
+func guessAdminAddress(listening []string, c *configs.Config) string {
 	if c == nil || c.Admin.Bind == "" {
 		return ""
 	}
 	find := func(bind string) int {
-		return slices.IndexFunc(open, func(addr string) bool { return configs.BindsOverlap(addr, bind) })
+		return slices.IndexFunc(listening, func(addr string) bool { return configs.BindsOverlap(addr, bind) })
 	}
 	if i := find(c.Admin.Bind); i >= 0 {
-		return open[i]
+		return listening[i]
 	}
 	var others []string
 	for _, l := range c.Listeners {
@@ -96,27 +102,28 @@ func adminAmong(open []string, c *configs.Config) string {
 		if i < 0 {
 			return ""
 		}
-		open = slices.Delete(open, i, i+1)
+		listening = slices.Delete(listening, i, i+1)
 	}
-	if len(open) != 1 {
+	if len(listening) != 1 {
 		return ""
 	}
-	return open[0]
+	return listening[0]
 }
 
-// configOf returns the path at which this process can read the configuration file of a `mqedge run`, or "".
-func configOf(p doctor.Process, proc string) string {
-	return configIn(p.Args[2:], func(file string) string {
+// configOfProcess returns the path under /proc at which this command can read the configuration file of p, a `mqedge run`, or "".
+func configOfProcess(p doctor.Process, proc string) string {
+	return configFromArgs(p.Args[2:], func(file string) string {
 		base := "cwd"
 		if filepath.IsAbs(file) {
 			base = "root"
 		}
-		return filepath.Join(proc, strconv.Itoa(p.PID), base) + "/" + file // Join would resolve ".." before the link.
+		return filepath.Join(proc, strconv.Itoa(p.PID), base) + "/" + file // Join would resolve ".." before the symlink.
 	})
 }
 
-// configIn returns the configuration file that the arguments of `mqedge run` select, or "". locate translates a path for this process.
-func configIn(runArgs []string, locate func(file string) string) string {
+// configFromArgs returns the configuration file that the arguments of `mqedge run` select, or "". locate translates a path of that process
+// into one that this command can open.
+func configFromArgs(runArgs []string, locate func(file string) string) string {
 	var config configFlag
 	run := new(cobra.Command)
 	config.add(run)

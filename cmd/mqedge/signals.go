@@ -19,7 +19,7 @@ func newReopen() *cobra.Command {
 log rotation has renamed the access log, so that mqedge writes to a new file.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.askOrSignal(cmd, "USR1", func(ctx context.Context, c *admin.Client) error {
+			return f.runWithSignalHint(cmd, "USR1", func(ctx context.Context, c *admin.Client) error {
 				if err := c.Reopen(ctx); err != nil {
 					return err
 				}
@@ -47,7 +47,7 @@ Otherwise the supervisor may restart mqedge after it has exited.
 Exit codes: 0 mqedge has exited, 1 mqedge did not respond.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.askOrSignal(cmd, "TERM", func(ctx context.Context, c *admin.Client) error {
+			return f.runWithSignalHint(cmd, "TERM", func(ctx context.Context, c *admin.Client) error {
 				err := c.Stop(ctx, func(n int) { fmt.Fprintln(cmd.ErrOrStderr(), "draining:", count(n, "connection")) })
 				if err != nil {
 					return err

@@ -16,16 +16,16 @@ var (
 	errAbandoned        = errors.New("the previous container has given up the upgrade, and continues to serve: see its log")
 )
 
-// started is an edge that has opened everything.
-type started struct {
+// startedEdge is an edge that has loaded its configuration and opened its sockets.
+type startedEdge struct {
 	edge        *edge.Edge
 	predecessor *upgrade.Predecessor // It is nil unless the edge takes over from another process.
-	pending     []os.Signal          // These arrived during the start.
+	pending     []os.Signal          // Signals that arrived during the start, to be handled afterwards.
 }
 
 // startUnlessInterrupted returns errStartInterrupted on SIGTERM or SIGINT. A start may have to wait for another process for any length of time.
-func startUnlessInterrupted(o edge.Options, signals <-chan os.Signal) (started, error) {
-	var s started
+func startUnlessInterrupted(o edge.Options, signals <-chan os.Signal) (startedEdge, error) {
+	var s startedEdge
 	result := make(chan error, 1)
 	go func() {
 		var err error
@@ -40,35 +40,38 @@ func startUnlessInterrupted(o edge.Options, signals <-chan os.Signal) (started, 
 			return s, err
 		case sig := <-signals:
 			if sig == syscall.SIGTERM || sig == syscall.SIGINT {
-				return started{}, errStartInterrupted
+				return startedEdge{}, errStartInterrupted
 			}
-			handsBack := o.InContainer && sig == syscall.SIGUSR2 // It was sent to the waiting container instead of the serving one.
-			if !handsBack && !slices.Contains(pending, sig) {
+			// SIGUSR2 belongs to the serving container. If this waiting one kept it, it would start another upgrade once it serves.
+			misdirected := o.InContainer && sig == syscall.SIGUSR2
+			if !misdirected && !slices.Contains(pending, sig) {
 				pending = append(pending, sig)
 			}
 		}
 	}
 }
 
-// start waits while another container serves. It reads the configuration again afterwards, because days may have passed.
-func start(o edge.Options) (started, error) {
+// start starts the edge. A container is upgraded by starting a second one, so if another container already serves, start waits for its
+// handover. It reads the configuration again afterwards, because days may have passed.
+func start(o edge.Options) (startedEdge, error) {
 	for {
 		e := edge.New(o)
 		err := e.Start()
 		if err == nil {
-			return started{edge: e, predecessor: o.Predecessor}, nil
+			return startedEdge{edge: e, predecessor: o.Predecessor}, nil
 		}
-		other, mustWait := errors.AsType[*edge.MustWaitError](err)
+		waiter, mustWait := errors.AsType[*edge.MustWaitError](err)
 		if !mustWait {
 			o.Predecessor.Fail(err)
-			return started{}, err
+			return startedEdge{}, err
 		}
-		debug.FreeOSMemory() // The files of the configuration must not be in memory twice.
-		if o.Predecessor, err = other.Wait(exitAbandoned); err != nil {
-			return started{}, err
+		debug.FreeOSMemory() // Release the files that this attempt has loaded, because the next attempt loads them again.
+		if o.Predecessor, err = waiter.Wait(exitAbandoned); err != nil {
+			return startedEdge{}, err
 		}
 	}
 }
 
-// exitAbandoned takes the place of the SIGKILL that a child would get.
+// exitAbandoned ends this process when the previous container gives up the upgrade. Outside containers, the previous process kills its
+// successor instead, but it cannot kill a process in another container.
 func exitAbandoned() { os.Exit(startFailure(errAbandoned).code) }

@@ -24,7 +24,7 @@ the listeners, endpoints, gossip members and certificates.`,
 		Example:    "  mqedge status\n  mqedge status --check",
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := f.ask(func(ctx context.Context, c *admin.Client) error {
+			err := f.runRequest(func(ctx context.Context, c *admin.Client) error {
 				s, err := c.Status(ctx)
 				if check {
 					return checkStatus(cmd.OutOrStdout(), s, f.origin.explain(err))
@@ -74,7 +74,7 @@ with 0 if mqedge accepts connections, so you can use it as a container's health 
 		Example: "  mqedge health\n  mqedge health --live",
 		Args:    takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.runRequest(func(ctx context.Context, c *admin.Client) error {
 				ask, good := c.Health, "ready"
 				if live {
 					ask, good = c.Live, "alive"

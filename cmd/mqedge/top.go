@@ -43,7 +43,7 @@ and exits. If the environment variable NO_COLOR is set, it uses no colours.`,
 			if interval < minInterval {
 				return fmt.Errorf("--interval %v: the minimum is %v", interval, minInterval)
 			}
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.runRequest(func(ctx context.Context, c *admin.Client) error {
 				o := terminal.TopOptions{Client: c, Out: cmd.OutOrStdout(), Interval: interval}
 				if asJSON {
 					report, err := terminal.TopRates(ctx, o)

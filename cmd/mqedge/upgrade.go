@@ -29,9 +29,9 @@ Exit codes: 0 upgraded, 1 mqedge did not respond, or the upgrade failed and the 
 continues.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.askOrSignal(cmd, "USR2", func(ctx context.Context, c *admin.Client) error {
+			return f.runWithSignalHint(cmd, "USR2", func(ctx context.Context, c *admin.Client) error {
 				f.noteOtherConfig(ctx, c)
-				result, err := terminal.Upgrade(ctx, c, f.nextClient(c), func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
+				result, err := terminal.Upgrade(ctx, c, f.clientAfterUpgrade(c), func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
 				if err != nil {
 					return err
 				}

@@ -41,7 +41,7 @@ func TestUpgradeAlsoAsksAtTheAddressInTheNamedFile(t *testing.T) {
 		present, err := f.client()
 		must.Succeed(t, err)
 		got := ""
-		if next := f.nextClient(present); next != nil {
+		if next := f.clientAfterUpgrade(present); next != nil {
 			got = next.Addr()
 		}
 		if got != want {

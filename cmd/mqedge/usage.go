@@ -15,20 +15,20 @@ import (
 	"github.com/mqedge/mqedge/internal/shellword"
 )
 
-// takes allows from least to most arguments. Its errors name what is missing, as in Use of the command.
-func takes(least, most int) cobra.PositionalArgs {
+// takes allows between minArgs and maxArgs arguments. Its errors name the arguments as cmd.Use does.
+func takes(minArgs, maxArgs int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		_, wanted, _ := strings.Cut(cmd.Use, " ")
 		wanted = strings.ReplaceAll(strings.Trim(wanted, "[]"), " ", " and ")
 		switch {
-		case len(args) < least:
+		case len(args) < minArgs:
 			return fmt.Errorf("%s needs %s", cmd.Name(), wanted)
-		case len(args) > most && most == 0 && isConfigArgument(cmd, args[0]):
+		case len(args) > maxArgs && maxArgs == 0 && isConfigArgument(cmd, args[0]):
 			return fmt.Errorf("%s takes no arguments: to name the configuration of the edge, write -c %s", cmd.Name(), shellword.Path(args[0]))
-		case len(args) > most && most == 0:
+		case len(args) > maxArgs && maxArgs == 0:
 			return fmt.Errorf("%s takes no arguments, but %q was given", cmd.Name(), args[0])
-		case len(args) > most:
-			return fmt.Errorf("%s takes only %s, but %q was also given", cmd.Name(), wanted, args[most])
+		case len(args) > maxArgs:
+			return fmt.Errorf("%s takes only %s, but %q was also given", cmd.Name(), wanted, args[maxArgs])
 		}
 		return nil
 	}

@@ -47,7 +47,7 @@ func archived(text string) string {
 
 // built returns the version that the Go tool recorded: a tag for `go install …@v1.2.3`, else a commit.
 func built(info *debug.BuildInfo) string {
-	// The version of another commit than a tag ends in its time and hash.
+	// An untagged commit has a pseudo-version, which ends in its time and a 12-digit hash.
 	v, _, _ := strings.Cut(info.Main.Version, "+")
 	if parts := strings.Split(v, "-"); len(parts) > 2 && len(parts[len(parts)-1]) == 12 {
 		return devel(parts[len(parts)-1])

@@ -15,59 +15,65 @@ import (
 )
 
 const (
-	waitInterval = 500 * time.Millisecond // Between two requests.
-	// waitSilence is how long mqedge may fail to respond while a command waits. An upgrade takes less.
-	waitSilence = 30 * time.Second
+	pollInterval = 500 * time.Millisecond // Between two requests.
+	// maxSilence is how long mqedge may fail to respond while a command waits. An upgrade takes less.
+	maxSilence = 30 * time.Second
 )
 
-// wait is the flag --wait with its limits.
+// wait implements `drain --wait`: it waits until the drained endpoints are empty, and their clients have reconnected elsewhere. It
+// polls and prints, and leaves the decision when to stop to [maintenance.Wait].
+//
+// The edges count the clients that the drain has moved (Departed). One with a persistent session is Absent until it has reconnected, and
+// Lost if it has reconnected but found its session gone.
 type wait struct {
-	on         bool
-	timeout    time.Duration // Zero means no limit.
-	returnTime time.Duration // How long moved clients may take to come back.
-	maxAbsent  percentage    // The share of the clients that may still be absent after returnTime.
-	logs       bool          // The progress is also shown without a terminal.
+	enabled      bool
+	timeout      time.Duration // Zero means no limit.
+	returnTime   time.Duration // How long moved clients may take to come back.
+	maxAbsent    percentage    // The share of the clients that may still be absent after returnTime.
+	logsProgress bool          // The progress is also shown without a terminal.
 
-	missing maintenance.Gains   // The clients that reconnect for lack of a key.
-	latest  maintenance.Summary // What the wait has seen last.
-	clients int                 // How many clients the drained endpoints had, as far as the wait has seen.
-	overdue absence             // The clients that were still absent after returnTime. It is zero unless the wait has ended for that reason.
+	liveMoveGains maintenance.Gains   // For a hint in the result: the clients that other settings would have kept connected.
+	latest        maintenance.Summary // What the wait has seen last.
+	clients       int                 // How many clients the drained endpoints had, as far as the wait has seen.
+	overdue       absence             // The clients still absent after returnTime. Zero unless the wait ended for that reason.
 }
 
-// until polls the progress of a drain until the wait has a result, and writes what is known to out. It shows the progress on errs.
-func (w *wait) until(ctx context.Context, progress func(context.Context) (maintenance.Progress, error), out, errs io.Writer) error {
-	line := newStatusLine(errs, w.logs)
+// await polls the progress of a drain until the wait has a result, and writes that result to out. It shows the progress on errs.
+func (w *wait) await(ctx context.Context, progress func(context.Context) (maintenance.Progress, error), out, errs io.Writer) error {
+	line := newStatusLine(errs, w.logsProgress)
 	defer line.show("")
 	var timeout <-chan time.Time
 	if w.timeout > 0 {
 		timeout = time.After(w.timeout)
 	}
-	judge := maintenance.Wait{ReturnTime: w.returnTime}
+	tracker := maintenance.Wait{ReturnTime: w.returnTime}
 	timeoutCode := exitTimeout
-	var explained maintenance.Remedy
-	for responded := time.Now(); ; {
+	var printedRemedy maintenance.Remedy
+	for lastResponse := time.Now(); ; {
 		var waitingFor string
 		switch p, err := progress(ctx); {
 		case err == nil:
-			responded, p = time.Now(), judge.Complete(p)
+			lastResponse = time.Now()
+			p = tracker.Complete(p) // Add what earlier polls have seen, such as edges that have died since.
 			s := p.Sum()
 			w.latest = s
 			w.clients = max(w.clients, s.Connections, s.Departed(), s.Absent)
-			if s.Remedy != explained { // The status line would cut off the commands, and a script's log would lack them.
-				explained = s.Remedy
+			// Print the commands that end a paused drain on their own lines. The status line would cut them off, and a log would lack them.
+			if s.Remedy != printedRemedy {
+				printedRemedy = s.Remedy
 				line.show("")
 				fmt.Fprint(errs, terminal.Pause(s))
 			}
-			if result := judge.Judge(p, responded); result != maintenance.Waiting {
+			if result := tracker.Judge(p, lastResponse); result != maintenance.Waiting {
 				line.show("")
 				return w.conclude(result, p, out)
 			}
 			if waitingFor = terminal.WaitingFor(s); s.Lost > 0 {
-				timeoutCode = exitNotBack // More time would not help.
+				timeoutCode = exitNotBack // More time would not bring a lost session back.
 			}
 		case errors.Is(err, admin.ErrUnknownPath):
 			return &failure{exitUnreported, errors.New("this edge is too old to report; the drain continues")}
-		case ctx.Err() != nil || time.Since(responded) > waitSilence:
+		case ctx.Err() != nil || time.Since(lastResponse) > maxSilence:
 			return err
 		default:
 			waitingFor = err.Error()
@@ -78,7 +84,7 @@ func (w *wait) until(ctx context.Context, progress func(context.Context) (mainte
 			return errors.New("interrupted; the drain continues")
 		case <-timeout:
 			return &failure{timeoutCode, fmt.Errorf("not finished after %s: %s; the drain continues", numtext.Duration(w.timeout), waitingFor)}
-		case <-time.After(waitInterval):
+		case <-time.After(pollInterval):
 		}
 	}
 }
@@ -89,17 +95,18 @@ func (w *wait) conclude(result maintenance.WaitResult, p maintenance.Progress, o
 		return errors.New("the drain was ended by another command, or by a restart")
 	}
 	s := p.Sum()
-	if s.Connections > 0 {
+	if s.Connections > 0 { // The wait has ended early, because the drain has paused after clients lost their sessions.
 		return &failure{exitNotBack, fmt.Errorf("do not stop the node: %s", terminal.WaitingFor(s))}
 	}
-	_, err := io.WriteString(out, terminal.Drained(p, w.missing))
+	_, err := io.WriteString(out, terminal.Drained(p, w.liveMoveGains))
 	switch result {
 	case maintenance.Done:
 		return err
 	case maintenance.NotBack:
 		w.overdue = absence{absent: s.Absent, clients: w.clients, limit: w.maxAbsent}
 		if !w.overdue.isTolerable() {
-			// A repeated command can count fewer clients than this one, because it does not see the clients that have left by themselves.
+			// Suggest a limit that also suffices when the command is repeated. That run may count a smaller total, because it does not
+			// see the clients that have left by themselves.
 			repeated := absence{absent: s.Absent, clients: max(s.Departed(), s.Absent)}
 			return &failure{exitNotBack, w.overdue.err(repeated.sufficientPercent())}
 		}

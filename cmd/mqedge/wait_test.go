@@ -62,13 +62,13 @@ func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 		},
 		{name: "timeout during an upgrade", wait: wait{timeout: minute}, report: report{State: maintenance.Upgrading}, code: 3, took: minute, says: "edge-2 is being upgraded"},
 		{name: "no response during an upgrade", err: io.EOF, lasts: 20 * time.Second, took: 20 * time.Second, says: "are back"},
-		{name: "no response for good", err: io.EOF, code: 1, took: waitSilence + waitInterval, says: "EOF"},
+		{name: "no response for good", err: io.EOF, code: 1, took: maxSilence + pollInterval, says: "EOF"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
 				var out, errs strings.Builder
-				err := test.wait.until(t.Context(), func(context.Context) (maintenance.Progress, error) {
+				err := test.wait.await(t.Context(), func(context.Context) (maintenance.Progress, error) {
 					r, err := test.report, test.err
 					if test.lasts > 0 && time.Since(began) >= test.lasts {
 						r, err = report{State: complete}, nil
@@ -95,14 +95,14 @@ func TestTheSuggestedLimitSufficesForARepeatedCommand(t *testing.T) {
 			return p, nil
 		}
 		first := wait{returnTime: time.Minute}
-		err := first.until(t.Context(), progress, io.Discard, io.Discard)
+		err := first.await(t.Context(), progress, io.Discard, io.Discard)
 		_, suggestion, _ := strings.Cut(fmt.Sprint(err), "add --"+maxAbsentFlag+" ")
 
 		repeated := wait{returnTime: time.Minute}
 		if repeated.maxAbsent.Set(suggestion) != nil {
 			t.Fatalf("the first command suggests no limit: %v", err)
 		}
-		if err := repeated.until(t.Context(), progress, io.Discard, io.Discard); err != nil {
+		if err := repeated.await(t.Context(), progress, io.Discard, io.Discard); err != nil {
 			t.Errorf("with the suggested limit of %s %%, the repeated command fails: %v", suggestion, err)
 		}
 	})
@@ -117,7 +117,7 @@ func TestAWaitCountsTheConnectionsOfAnEdgeThatReportsNoCloses(t *testing.T) {
 			return p, nil
 		}
 		w := wait{returnTime: time.Minute, maxAbsent: defaultMaxAbsent}
-		if err := w.until(t.Context(), progress, io.Discard, io.Discard); err != nil {
+		if err := w.await(t.Context(), progress, io.Discard, io.Discard); err != nil {
 			t.Errorf("with 4 of 200 clients absent, the wait fails: %v", err)
 		}
 	})
