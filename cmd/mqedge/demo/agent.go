@@ -20,20 +20,20 @@ const (
 // agent is another mqedge on the host of the brokers and hook servers, which announces them. It has no listeners, so
 // it needs no event loops.
 type agent struct {
-	edge       *edge.Edge
-	join, keys string
+	edge              *edge.Edge
+	joinAddr, keyFile string
 
 	mu            sync.Mutex
-	announcements []configs.Announcement // in the configuration at the next reload
+	announcements []configs.Announcement // They take effect at the next reload.
 
 	stop  context.CancelFunc
 	ended chan struct{}
 }
 
-// startAgent starts an agent that joins the gossip member at join.
-func startAgent(join, keys, version string, announcements []configs.Announcement) (*agent, error) {
-	a := &agent{join: join, keys: keys, announcements: announcements, ended: make(chan struct{})}
-	a.edge = edge.New(edge.Options{Load: a.load, LogOutput: io.Discard, Version: version})
+// startAgent starts an agent that joins the gossip member at joinAddr.
+func startAgent(joinAddr, keyFile, version string, announcements []configs.Announcement) (*agent, error) {
+	a := &agent{joinAddr: joinAddr, keyFile: keyFile, announcements: announcements, ended: make(chan struct{})}
+	a.edge = edge.New(edge.Options{Load: a.buildConfig, LogOutput: io.Discard, Version: version})
 	if err := a.edge.Start(); err != nil {
 		return nil, err
 	}
@@ -46,14 +46,13 @@ func startAgent(join, keys, version string, announcements []configs.Announcement
 	return a, nil
 }
 
-// load returns the configuration.
-func (a *agent) load() (*configs.Config, configs.Problems) {
+func (a *agent) buildConfig() (*configs.Config, configs.Problems) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	c := configs.Default()
 	c.Admin.Bind, c.AccessLog.Path = "", ""
-	c.Gossip = gossipSection("agent", a.keys)
-	c.Gossip.Join, c.Gossip.Announce = []string{a.join}, a.announcements
+	c.Gossip = gossipSection("agent", a.keyFile)
+	c.Gossip.Join, c.Gossip.Announce = []string{a.joinAddr}, a.announcements
 	return &c, nil
 }
 
@@ -65,7 +64,7 @@ func (a *agent) announce(announcements []configs.Announcement) error {
 	return a.edge.Reload()
 }
 
-// close ends the agent at once. The edge has ended before.
+// close ends the agent at once, without a graceful shutdown. The edge that it announces to has ended by then.
 func (a *agent) close() {
 	a.stop()
 	<-a.ended
@@ -79,9 +78,9 @@ func announcement(service, addr string) configs.Announcement {
 }
 
 // gossipSection returns the gossip configuration of a member.
-func gossipSection(name, keys string) *configs.Gossip {
+func gossipSection(name, keyFile string) *configs.Gossip {
 	g := configs.DefaultGossip()
-	g.Name, g.Bind, g.Label, g.KeyFile = name, "127.0.0.1:0", "demo", keys
+	g.Name, g.Bind, g.Label, g.KeyFile = name, "127.0.0.1:0", "demo", keyFile
 	return &g
 }
 

@@ -11,39 +11,39 @@ import (
 	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
-// calls counts the hook calls of all brokers, except those for a visitor's clients.
-type calls struct {
+// callTracker counts the hook calls (ExHook requests) of all brokers. It ignores the outcomes for clients that the demo's user connects.
+type callTracker struct {
 	mu       sync.Mutex
-	underWay int
-	all      account
-	window   account // since mark
+	inFlight int
+	all      callStats
+	window   callStats // The calls since startWindow.
 	latency  latencies
 }
 
-// account counts outcomes of calls. A call that was interrupted because its broker was killed is neither answered nor
+// callStats counts outcomes of calls. A call that was interrupted because its broker was killed is neither answered nor
 // lost.
-type account struct {
-	answered, cutOff, lost int
+type callStats struct {
+	answered, interrupted, lost int
 
-	inPlace int           // of those answered: by the edge instead of a hook server
-	slowest time.Duration // including lost ones
-	why     string        // the first one was lost
+	answeredByEdge int           // The answered calls that got IGNORE, which the demo's hook servers never send.
+	slowest        time.Duration // Lost calls count too.
+	firstError     string
 }
 
-func newCalls() *calls { return &calls{latency: latencies{limit: 1000}} }
+func newCallTracker() *callTracker { return &callTracker{latency: latencies{limit: 1000}} }
 
-func (c *calls) began() {
+func (c *callTracker) began() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.underWay++
+	c.inFlight++
 }
 
-func (c *calls) ended(r hooks.Result) {
+func (c *callTracker) ended(r hooks.Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.underWay--
-	isOwn := r.Client == "" || isDevice(r.Client) || slices.Contains(meterIDs(), r.Client)
-	if !isOwn {
+	c.inFlight--
+	isDemoClient := r.Client == "" || isDevice(r.Client) || slices.Contains(meterIDs(), r.Client)
+	if !isDemoClient {
 		return
 	}
 	c.all.add(r)
@@ -53,59 +53,57 @@ func (c *calls) ended(r hooks.Result) {
 	}
 }
 
-func (a *account) add(r hooks.Result) {
+func (s *callStats) add(r hooks.Result) {
 	switch {
 	case errors.Is(r.Err, hooks.ErrClosed):
-		a.cutOff++
+		s.interrupted++
 		return
 	case r.Err != nil:
-		a.lost++
-		if a.why == "" {
-			a.why = fmt.Sprintf("%s: %v", r.Method, r.Err)
+		s.lost++
+		if s.firstError == "" {
+			s.firstError = fmt.Sprintf("%s: %v", r.Method, r.Err)
 		}
 	default:
-		a.answered++
+		s.answered++
 	}
 	if r.Ignored {
-		a.inPlace++
+		s.answeredByEdge++
 	}
-	a.slowest = max(a.slowest, r.Took)
+	s.slowest = max(s.slowest, r.Took)
 }
 
-// mark starts a new window.
-func (c *calls) mark() {
+func (c *callTracker) startWindow() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.window = account{}
+	c.window = callStats{}
 }
 
-func (c *calls) sinceMark() account {
+func (c *callTracker) windowStats() callStats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.window
 }
 
-// total returns all calls that have ended, and recent latencies.
-func (c *calls) total() (a account, p50, p99 time.Duration) {
+// total returns the counts of all calls that have ended, and recent latencies.
+func (c *callTracker) total() (stats callStats, p50, p99 time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.all, c.latency.quantile(0.5), c.latency.quantile(0.99)
 }
 
-func (c *calls) pending() int {
+func (c *callTracker) pending() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.underWay
+	return c.inFlight
 }
 
-// String describes the account.
-func (a account) String() string {
-	text := fmt.Sprintf("%s calls, %d lost, the slowest took %s", numtext.Grouped(a.answered+a.lost), a.lost, brief(a.slowest))
-	if a.inPlace > 0 {
-		text += fmt.Sprintf(", %d answered by the edge in place of a hook server", a.inPlace)
+func (s callStats) String() string {
+	text := fmt.Sprintf("%s calls, %d lost, the slowest took %s", numtext.Grouped(s.answered+s.lost), s.lost, brief(s.slowest))
+	if s.answeredByEdge > 0 {
+		text += fmt.Sprintf(", %d answered by the edge in place of a hook server", s.answeredByEdge)
 	}
-	if a.why != "" {
-		text += "; the first lost call was " + a.why
+	if s.firstError != "" {
+		text += "; the first lost call was " + s.firstError
 	}
 	return text
 }

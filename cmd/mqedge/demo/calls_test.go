@@ -10,17 +10,19 @@ import (
 )
 
 func TestACallIsLostUnlessItWasAnsweredWellOrItsBrokerWasKilled(t *testing.T) {
-	c := newCalls()
+	c := newCallTracker()
 	for range 5 {
 		c.began()
 	}
 	c.ended(hooks.Result{Method: "OnMessagePublish", Took: 3 * time.Millisecond})
-	c.mark()
+	c.startWindow()
 	c.ended(hooks.Result{Method: "OnMessagePublish", Took: 2 * time.Millisecond, Ignored: true})
 	c.ended(hooks.Result{Method: "OnClientConnected", Took: time.Hour, Err: hooks.ErrClosed})
 	c.ended(hooks.Result{Method: "OnClientAuthenticate", Took: 4 * time.Millisecond, Err: errors.New("refused")})
 	all, p50, p99 := c.total()
-	want := account{answered: 2, cutOff: 1, lost: 1, inPlace: 1, slowest: 4 * time.Millisecond, why: "OnClientAuthenticate: refused"}
+	want := callStats{
+		answered: 2, interrupted: 1, lost: 1, answeredByEdge: 1, slowest: 4 * time.Millisecond, firstError: "OnClientAuthenticate: refused",
+	}
 	if all != want {
 		t.Errorf("%+v, want %+v", all, want)
 	}
@@ -28,7 +30,7 @@ func TestACallIsLostUnlessItWasAnsweredWellOrItsBrokerWasKilled(t *testing.T) {
 		t.Errorf("p50 %v, p99 %v", p50, p99)
 	}
 	want.answered--
-	if got := c.sinceMark(); got != want {
+	if got := c.windowStats(); got != want {
 		t.Errorf("since the mark %+v, want %+v", got, want)
 	}
 	if n := c.pending(); n != 1 {
@@ -39,7 +41,7 @@ func TestACallIsLostUnlessItWasAnsweredWellOrItsBrokerWasKilled(t *testing.T) {
 	if got := all.String(); got != text {
 		t.Errorf("got %q\nwant %q", got, text)
 	}
-	if got := (account{answered: 1200, slowest: time.Second}).String(); got != "1,200 calls, 0 lost, the slowest took 1.0s" {
+	if got := (callStats{answered: 1200, slowest: time.Second}).String(); got != "1,200 calls, 0 lost, the slowest took 1.0s" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -54,12 +56,12 @@ func TestAClientBelongsToTheHookServerOfItsLatestCall(t *testing.T) {
 	}{
 		{one, two, []string{"a", "b"}}, {two, one, []string{"c", "d"}}, {one, hooks.Received{}, []string{"a", "b", "c"}}, {hooks.Received{}, one, nil},
 	} {
-		got := clientsOf(test.its, test.others)
+		got := clientsHandledBy(test.its, test.others)
 		if slices.Sort(got); !slices.Equal(got, test.want) {
 			t.Errorf("%q, want %q", got, test.want)
 		}
 	}
-	if n := after(two, []string{"a", "b", "c", "d"}, at(2)); n != 2 {
+	if n := countCalledSince(two, []string{"a", "b", "c", "d"}, at(2)); n != 2 {
 		t.Errorf("%d after, want 2", n)
 	}
 }
@@ -102,7 +104,7 @@ func TestAHookServerKeepsItsAddressAndItsCountThroughADeath(t *testing.T) {
 }
 
 func TestTheCallsForAVisitorsClientsAreNotCounted(t *testing.T) {
-	c := newCalls()
+	c := newCallTracker()
 	for _, id := range []string{"device-01", "device-48", "meter-8", "meter-9", "07", "device-7", "device-00", "device-49", "device-007", "device-x"} {
 		c.began()
 		c.ended(hooks.Result{Client: id, Err: errors.New("too large")})

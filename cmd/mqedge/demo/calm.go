@@ -12,15 +12,16 @@ import (
 // calmTimeout exceeds the time for which a failed hook call stays in the list of problems.
 const calmTimeout = 40 * time.Second
 
-// awaitCalm waits until the edge has no problems, except those of a visitor's clients.
-func (d *demo) awaitCalm(ctx context.Context) {
-	var left string
-	calm := until(ctx, calmTimeout, func() bool {
-		left = d.firstProblem(ctx)
-		return left == ""
+// awaitNoProblems waits until the edge's status lists no problems, except those of clients that the demo's user has connected.
+// Otherwise it records a failed check (a broken promise).
+func (d *demo) awaitNoProblems(ctx context.Context) {
+	var remaining string
+	calm := pollUntil(ctx, calmTimeout, func() bool {
+		remaining = d.firstProblem(ctx)
+		return remaining == ""
 	})
 	if !calm && ctx.Err() == nil {
-		d.judge(&d.promises.calm, false, "%s", left)
+		d.recordPromise(&d.promises.noProblems, false, "%s", remaining)
 	}
 }
 
@@ -38,11 +39,12 @@ func (d *demo) firstProblem(ctx context.Context) string {
 	return ""
 }
 
-// isAffectedBy returns false for a problem of clients that none of the fleet's devices has.
+// isAffectedBy reports whether a kind of problem concerns the demo. Problems with logins or reconnects do so only if a simulated device
+// has them.
 func (d *demo) isAffectedBy(ctx context.Context, kind problem.Kind) bool {
 	switch kind {
 	case problem.LoginsFailing, problem.LoginsRefused:
-		return connected(d.fleet.snapshot()) < fleetSize
+		return countConnected(d.fleet.snapshot()) < fleetSize
 	case problem.ClientsReconnecting:
 		report, err := d.front.admin.Reconnects(ctx, "", 0)
 		return err != nil || slices.ContainsFunc(report.Clients, func(c reconnect.Client) bool { return isDevice(c.ClientID) })

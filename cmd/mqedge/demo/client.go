@@ -21,17 +21,23 @@ const (
 	keepAlive    = 60               // seconds
 )
 
+// Protocol versions, as in CONNECT.
+const (
+	mqtt311 = 4
+	mqtt5   = 5
+)
+
 // client is one MQTT connection over TLS. One goroutine may read while others
 // write.
 type client struct {
 	conn    *tls.Conn
 	r       *bufio.Reader
-	version byte // 4 is MQTT 3.1.1
+	version byte // mqtt311 or mqtt5.
 
-	mu sync.Mutex // of writes
+	writeMu sync.Mutex
 }
 
-// dial connects to the edge from a source address of its own.
+// dial connects to the edge. If source is nil, the kernel chooses the local address.
 func dial(ctx context.Context, edge *net.TCPAddr, source *net.TCPAddr, config *tls.Config, version byte) (*client, error) {
 	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout, LocalAddr: source}, Config: config}
 	c, err := d.DialContext(ctx, "tcp", edge.String())
@@ -114,8 +120,8 @@ func (c *client) disconnect() {
 func (c *client) close() { _ = c.conn.Close() }
 
 func (c *client) write(pk packets.Packet) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.writeMu.Lock()
+	defer c.writeMu.Unlock()
 	if err := c.conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}

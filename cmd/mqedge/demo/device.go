@@ -29,15 +29,15 @@ const (
 // device publishes to its own topic, subscribes to that of the previous device, and reconnects whenever its
 // connection ends.
 type device struct {
-	fleet   *fleet
-	index   int
-	id      string
-	source  *net.TCPAddr // nil if loopback has only one address
-	tls     *tls.Config
-	version byte          // of MQTT
-	leave   chan struct{} // makes it disconnect; capacity 1
-	lastID  uint16        // of its messages
-	waiting atomic.Bool   // for the acknowledgement of the latest message, so that messages do not pile up on a slow machine
+	fleet          *fleet
+	index          int
+	id             string
+	source         *net.TCPAddr // nil if loopback has only one address
+	tls            *tls.Config
+	mqttVersion    byte
+	leave          chan struct{} // A send makes the device disconnect. The capacity is 1.
+	lastPacketID   uint16
+	awaitingPuback atomic.Bool // It pauses publishing, so that messages do not pile up on a slow machine.
 }
 
 // reading is what a device publishes.
@@ -48,7 +48,7 @@ type reading struct {
 
 func deviceID(index int) string { return fmt.Sprintf("%s%02d", devicePrefix, index+1) }
 
-// isDevice reports whether a client id belongs to the fleet. A visitor's clients may have similar ids.
+// isDevice reports whether a client id belongs to a simulated device. Clients that the demo's user connects may have similar ids.
 func isDevice(id string) bool {
 	number, err := strconv.Atoi(strings.TrimPrefix(id, devicePrefix))
 	isInFleet := err == nil && number >= 1 && number <= fleetSize
@@ -57,11 +57,11 @@ func isDevice(id string) bool {
 
 func topic(index int) string { return "demo/" + deviceID(index) + "/temperature" }
 
-// run connects until ctx ends or the fleet has retired.
+// run keeps the device connected until ctx ends or reconnects are disabled.
 func (d *device) run(ctx context.Context) {
 	backoff := firstBackoff
-	for ctx.Err() == nil && !d.fleet.retired.Load() {
-		if d.connection(ctx) {
+	for ctx.Err() == nil && !d.fleet.reconnectsDisabled.Load() {
+		if d.runConnection(ctx) {
 			backoff = firstBackoff
 		}
 		beat.Sleep(ctx, backoff/2+rand.N(backoff)) // so that the devices do not reconnect all at once
@@ -69,19 +69,19 @@ func (d *device) run(ctx context.Context) {
 	}
 }
 
-// connection opens a connection and uses it until it ends. It returns false if it could not be opened.
-func (d *device) connection(ctx context.Context) bool {
-	c, err := dial(ctx, d.fleet.edge, d.source, d.tls, d.version)
+// runConnection opens a connection and uses it until it ends.
+func (d *device) runConnection(ctx context.Context) (opened bool) {
+	c, err := dial(ctx, d.fleet.edge, d.source, d.tls, d.mqttVersion)
 	if err != nil {
 		return false
 	}
 	defer c.close()
 	defer context.AfterFunc(ctx, c.close)()
-	if err := c.connect(d.id, topic(d.fleet.before(d.index))); err != nil {
+	if err := c.connect(d.id, topic(d.fleet.previous(d.index))); err != nil {
 		return false
 	}
 	d.fleet.opened(d.index, c)
-	d.waiting.Store(false)
+	d.awaitingPuback.Store(false)
 	done := make(chan struct{})
 	var publishing sync.WaitGroup
 	publishing.Go(func() { d.publish(c, done) })
@@ -102,12 +102,12 @@ func (d *device) receive(c *client) {
 		}
 		switch pk.FixedHeader.Type {
 		case packets.Puback:
-			d.waiting.Store(false)
+			d.awaitingPuback.Store(false)
 			d.fleet.acknowledged(d.index, pk.PacketID)
 		case packets.Publish:
 			var r reading
 			if json.Unmarshal(pk.Payload, &r) == nil { // others may publish here
-				d.fleet.delivered(d.fleet.before(d.index), r.N)
+				d.fleet.delivered(d.fleet.previous(d.index), r.N)
 			}
 			if pk.FixedHeader.Qos > 0 && c.acknowledge(pk.PacketID) != nil {
 				return
@@ -129,14 +129,14 @@ func (d *device) publish(c *client, done <-chan struct{}) {
 		case <-next.C:
 			next.Reset(publishEvery)
 		}
-		if d.fleet.quiet.Load() || d.waiting.Load() {
+		if d.fleet.publishingPaused.Load() || d.awaitingPuback.Load() {
 			continue
 		}
-		d.waiting.Store(true)
-		d.lastID = max(d.lastID+1, 1) // 0 is no packet identifier
-		payload, _ := json.Marshal(reading{d.lastID, 20 + float64(rand.IntN(50))/10})
-		d.fleet.published(d.index, d.lastID)
-		if c.publish(topic(d.index), payload, d.lastID) != nil {
+		d.awaitingPuback.Store(true)
+		d.lastPacketID = max(d.lastPacketID+1, 1) // 0 is no packet identifier
+		payload, _ := json.Marshal(reading{d.lastPacketID, 20 + float64(rand.IntN(50))/10})
+		d.fleet.published(d.index, d.lastPacketID)
+		if c.publish(topic(d.index), payload, d.lastPacketID) != nil {
 			c.close()
 			return
 		}

@@ -38,11 +38,11 @@ func (d *demo) display(table func(view) []string, every time.Duration) (stop fun
 }
 
 func (d *demo) view(ctx context.Context) view {
-	v := view{devices: d.fleet.snapshot(), log: d.front.log.String(), dashboard: d.front.dashboard()}
+	v := view{devices: d.fleet.snapshot(), log: d.front.log.String(), dashboardURL: d.front.dashboard()}
 	if s, err := d.front.admin.Status(ctx); err == nil {
 		brokers := d.cluster.addresses()
-		v.endpoints, v.providers = endpoints(s, upstreamName, brokers[:]...), endpoints(s, hooksName, d.providers.addrs[:]...)
-		v.endpoints = append(v.endpoints, endpoints(s, newClusterName, brokers[addedBroker])...)
+		v.endpoints, v.providers = findEndpoints(s, upstreamName, brokers[:]...), findEndpoints(s, hooksName, d.providers.addrs[:]...)
+		v.endpoints = append(v.endpoints, findEndpoints(s, newClusterName, brokers[addedBroker])...)
 		v.answered, v.members = true, s.Members
 	}
 	now := time.Now()
@@ -52,19 +52,19 @@ func (d *demo) view(ctx context.Context) view {
 		v.hookLoad[i].perSecond = d.callRates[i].perSecond(now, v.hookLoad[i].calls)
 	}
 	for i := range v.hookLoad {
-		v.hookLoad[i].clients = len(clientsOf(received[i], received[1-i]))
+		v.hookLoad[i].clients = len(clientsHandledBy(received[i], received[1-i]))
 	}
-	v.calls, v.callP50, v.callP99 = d.calls.total()
+	v.calls, v.callP50, v.callP99 = d.hookCalls.total()
 	v.messages, v.p50, v.p99 = d.fleet.messages(now)
 	v.perSecond = d.rate.perSecond(now, v.messages.delivered)
 	clients := d.cluster.clients()
-	shown := make(map[int]bool) // one from each broker
+	shown := make(map[int]bool) // The table shows one client of each broker.
 	for _, s := range v.devices {
 		if c, ok := clients[s.id]; ok && !shown[c.broker] {
 			shown[c.broker] = true
-			v.seen = append(v.seen, c.Addr.String())
+			v.clientAddrs = append(v.clientAddrs, c.Addr.String())
 		}
 	}
-	slices.Sort(v.seen)
+	slices.Sort(v.clientAddrs)
 	return v
 }

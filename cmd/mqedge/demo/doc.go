@@ -10,8 +10,8 @@
 // verdict: a list of promises, and what was measured for each promise. If no duration was given, the demo then keeps serving, so that the
 // user can experiment.
 //
-// The code calls the person who tries the demo a visitor. A visitor's own clients are not counted. Once a visitor has changed the edge, for
-// example with a drain, the demo no longer judges the results.
+// The code calls the scenes the story, the time for experiments the playground, and the person who tries the demo a visitor. A visitor's
+// own clients are not counted. Once a visitor has changed the edge, for example with a drain, the demo no longer checks the promises.
 //
 // The main parts are cluster (the brokers, with a count of their hook calls), providers (the hook servers), front (the edge), agent, fleet
 // (the devices, with a ledger of their messages), and screen.

@@ -18,38 +18,38 @@ import (
 
 const fleetSize = 48
 
-// fleet is all devices, with what they observed.
+// fleet is all simulated devices, with what they observed.
 type fleet struct {
-	edge    *net.TCPAddr
-	devices []*device
-	quiet   atomic.Bool // devices do not publish
-	retired atomic.Bool // devices do not reconnect
-	running sync.WaitGroup
-	cancel  context.CancelFunc
+	edge               *net.TCPAddr
+	devices            []*device
+	publishingPaused   atomic.Bool
+	reconnectsDisabled atomic.Bool
+	running            sync.WaitGroup
+	cancel             context.CancelFunc
 
 	mu     sync.Mutex
-	states []state
+	states []deviceState
 	ledger *ledger
 }
 
-// state describes the latest connection of a device.
-type state struct {
-	id           string
-	connections  int // so far
-	connected    bool
-	addr         netip.AddrPort // local address
-	tls          uint16
-	mqtt         byte
-	since, until time.Time
+// deviceState describes the latest connection of a device.
+type deviceState struct {
+	id                          string
+	connections                 int // How often the device has connected.
+	connected                   bool
+	addr                        netip.AddrPort // local address
+	tlsVersion                  uint16
+	mqttVersion                 byte
+	connectedAt, disconnectedAt time.Time
 }
 
 // newFleet creates the devices without starting them. As in practice they differ: every fourth supports only TLS 1.2,
 // every second uses MQTT 3.1.1.
 func newFleet(edge *net.TCPAddr, roots *x509.CertPool) *fleet {
-	f := &fleet{edge: edge, cancel: func() {}, states: make([]state, fleetSize), ledger: newLedger()}
+	f := &fleet{edge: edge, cancel: func() {}, states: make([]deviceState, fleetSize), ledger: newLedger()}
 	for i := range fleetSize {
 		d := &device{
-			fleet: f, index: i, id: deviceID(i), version: 5, leave: make(chan struct{}, 1),
+			fleet: f, index: i, id: deviceID(i), mqttVersion: mqtt5, leave: make(chan struct{}, 1),
 			tls: &tls.Config{RootCAs: roots, ServerName: "localhost"},
 		}
 		if ip := fmt.Sprintf("127.0.1.%d", i+1); loopback(ip) == ip {
@@ -59,9 +59,9 @@ func newFleet(edge *net.TCPAddr, roots *x509.CertPool) *fleet {
 			d.tls.MaxVersion = tls.VersionTLS12
 		}
 		if i%2 == 1 {
-			d.version = 4
+			d.mqttVersion = mqtt311
 		}
-		f.states[i] = state{id: d.id, mqtt: d.version}
+		f.states[i] = deviceState{id: d.id, mqttVersion: d.mqttVersion}
 		f.devices = append(f.devices, d)
 	}
 	return f
@@ -86,31 +86,31 @@ func loopback(ip string) string {
 	return ip
 }
 
-// before returns the device whose messages a device receives, and after the one that receives its messages.
-func (f *fleet) before(index int) int { return (index + fleetSize - 1) % fleetSize }
-func (f *fleet) after(index int) int  { return (index + 1) % fleetSize }
+// The devices form a ring: each receives the messages of the previous one.
+func (f *fleet) previous(index int) int { return (index + fleetSize - 1) % fleetSize }
+func (f *fleet) next(index int) int     { return (index + 1) % fleetSize }
 
 func (f *fleet) opened(index int, c *client) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := &f.states[index]
 	s.connections++
-	s.connected, s.since = true, time.Now()
-	s.addr, s.tls = c.conn.LocalAddr().(*net.TCPAddr).AddrPort(), c.conn.ConnectionState().Version
+	s.connected, s.connectedAt = true, time.Now()
+	s.addr, s.tlsVersion = c.conn.LocalAddr().(*net.TCPAddr).AddrPort(), c.conn.ConnectionState().Version
 }
 
 func (f *fleet) ended(index int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.states[index].connected, f.states[index].until = false, time.Now()
+	f.states[index].connected, f.states[index].disconnectedAt = false, time.Now()
 	f.ledger.disconnected(index)
 }
 
 func (f *fleet) published(sender int, id uint16) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	both := f.states[sender].connected && f.states[f.after(sender)].connected
-	f.ledger.published(message{sender, id}, f.after(sender), both, time.Now())
+	both := f.states[sender].connected && f.states[f.next(sender)].connected
+	f.ledger.published(message{sender, id}, f.next(sender), both, time.Now())
 }
 
 func (f *fleet) acknowledged(sender int, id uint16) {
@@ -126,7 +126,7 @@ func (f *fleet) delivered(sender int, id uint16) {
 }
 
 // snapshot returns the state of each device.
-func (f *fleet) snapshot() []state {
+func (f *fleet) snapshot() []deviceState {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.states)
@@ -147,21 +147,21 @@ func (f *fleet) pending() int {
 
 // reconnect makes every n-th device, from first on, disconnect and reconnect. It returns their indices.
 func (f *fleet) reconnect(first, n int) []int {
-	var who []int
+	var indices []int
 	for i := first; i < fleetSize; i += n {
 		beat.Wake(f.devices[i].leave)
-		who = append(who, i)
+		indices = append(indices, i)
 	}
-	return who
+	return indices
 }
 
 // close ends all devices and waits for them.
 func (f *fleet) close() {
-	f.retired.Store(true)
+	f.reconnectsDisabled.Store(true)
 	f.cancel()
 	f.running.Wait()
 }
 
-func connected(states []state) int {
-	return slicesx.Count(states, func(s state) bool { return s.connected })
+func countConnected(states []deviceState) int {
+	return slicesx.Count(states, func(s deviceState) bool { return s.connected })
 }

@@ -26,39 +26,42 @@ import (
 const (
 	listenerName = "mqtts"
 	upstreamName = "emqx"
-	hooksName    = "hooks" // of both
+	hooksName    = "hooks" // The name of the listener and of the upstream for hook calls.
 )
 
-// front is the edge, which runs in this process, but otherwise as usual.
+// front is the edge (the mqedge proxy) in front of the brokers. It runs inside the demo's process, and gets its configuration from
+// buildConfig instead of a file. A visitor, the person who runs the demo, may send it commands and connect clients to it.
 type front struct {
-	edge     *edge.Edge
-	admin    *admin.Client
-	log      *lastLine
-	roots    *x509.CertPool
-	pair     certs.KeyPair
-	caFile   string        // for mosquitto_sub
-	keys     string        // the gossip key file
-	stateDir string        // The directory of the edge's state_file. Without that file, each of a visitor's commands would print a note.
-	port     heldport.Port // The listener's port is held, because the demo checks that it is closed after the drain.
+	edge          *edge.Edge
+	admin         *admin.Client
+	log           *lastLine
+	roots         *x509.CertPool
+	keyPair       certs.KeyPair
+	caFile        string // For the mosquitto_sub command that the demo suggests.
+	gossipKeyFile string
+	stateDir      string        // The directory of the edge's state_file. Without that file, each of a visitor's commands would print a note.
+	port          heldport.Port // Reserved, so that no other socket has the listener's port when the demo checks that it is closed.
 
-	maxConnections atomic.Int64                     // in the configuration at the next reload
-	newCluster     atomic.Pointer[string]           // likewise: the address of its broker
-	cluster        atomic.Pointer[configs.Upstream] // likewise: the upstream whose nodes share sessions, or nil
-	plan           plan
+	// Scenes change these three settings, which take effect at the next reload.
+	maxConnections  atomic.Int64
+	migrationTarget atomic.Pointer[string]           // The address of the broker that devices migrate to. Nil or "" means none.
+	sceneUpstream   atomic.Pointer[configs.Upstream] // An extra upstream for a scene that has its own brokers, or nil.
+
+	plan plan
 
 	beginDrain, stopNow context.CancelFunc
 	ended               chan struct{}
 }
 
-func startFront(p plan, o Options, v *visitor) (*front, error) {
+func startFront(p plan, o Options, v *visitorMonitor) (*front, error) {
 	port, err := heldport.Hold(netip.MustParseAddrPort("127.0.0.1:0"))
 	if err != nil {
 		return nil, err
 	}
 	f := &front{log: &lastLine{}, port: port, plan: p, ended: make(chan struct{})}
-	pair, err := f.certificate()
+	pair, err := f.createCertificate()
 	if err == nil {
-		f.keys, err = writeTemp("mqedge-demo-*.keys", newGossipKey())
+		f.gossipKeyFile, err = writeTemp("mqedge-demo-*.keys", newGossipKey())
 	}
 	if err == nil {
 		f.stateDir, err = os.MkdirTemp("", "mqedge-demo-*")
@@ -66,16 +69,16 @@ func startFront(p plan, o Options, v *visitor) (*front, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.release())
 	}
-	f.pair = pair
+	f.keyPair = pair
 	f.edge = edge.New(edge.Options{
-		Load: f.load, LogOutput: f.log, Version: o.Version, Loops: o.Loops, WrapCommand: v.wrapCommand,
+		Load: f.buildConfig, LogOutput: f.log, Version: o.Version, Loops: o.Loops, WrapCommand: v.wrapCommand,
 		Certificates: map[string][]certs.KeyPair{listenerName: {pair}, clusterName: {pair}},
 	})
 	if err := f.edge.Start(); err != nil {
 		return nil, errors.Join(err, f.release())
 	}
 	f.admin = admin.NewClient(f.edge.AdminAddress().String())
-	f.admin.Token = ownName
+	f.admin.Token = ownName // The edge requires no token. This one only tells the demo's commands from a visitor's.
 	drain, beginDrain := context.WithCancel(context.Background())
 	stop, stopNow := context.WithCancel(context.Background())
 	f.beginDrain, f.stopNow = beginDrain, stopNow
@@ -86,8 +89,8 @@ func startFront(p plan, o Options, v *visitor) (*front, error) {
 	return f, nil
 }
 
-// certificate creates a CA, a file with its certificate, and a certificate for the listener.
-func (f *front) certificate() (certs.KeyPair, error) {
+// createCertificate creates a CA, a file with its certificate, and a certificate for the listener.
+func (f *front) createCertificate() (certs.KeyPair, error) {
 	authority, err := ca.New()
 	if err != nil {
 		return certs.KeyPair{}, err
@@ -116,64 +119,63 @@ func writeTemp(pattern string, content []byte) (name string, err error) {
 	return file.Name(), nil
 }
 
-// load returns the configuration.
-func (f *front) load() (*configs.Config, configs.Problems) {
+func (f *front) buildConfig() (*configs.Config, configs.Problems) {
 	tls := configs.DefaultTLS()
 	l := configs.DefaultListener()
 	l.Bind, l.Upstream, l.TLS = []string{f.port.Addr.String()}, upstreamName, &tls
 	l.MaxConnections = int(f.maxConnections.Load())
-	u := f.upstream(emqxService)
+	u := f.gossipUpstream(emqxService)
 	u.SendProxy = "v2"
 	if hasLiveMoves {
 		// These are the keys of `init --live-moves`. They apply only to devices that connect while they are set, so they are set from the
-		// start. The drain that the playground suggests then keeps all devices connected, including a visitor's subscriber.
+		// start. The drain that the demo suggests at its end then keeps all devices connected, including a visitor's subscriber.
 		u.Move = "live"
 		u.LiveMove = configs.LiveMove{Translate: true, Grace: configs.Off}
 	}
 
-	hooks := configs.DefaultListener()
-	hooks.Bind, hooks.Upstream, hooks.Protocol = []string{"127.0.0.1:0"}, hooksName, "grpc"
+	hookListener := configs.DefaultListener()
+	hookListener.Bind, hookListener.Upstream, hookListener.Protocol = []string{"127.0.0.1:0"}, hooksName, "grpc"
 	exhook := configs.DefaultExHook()
 	exhook.EarlyAck = []string{"client.connected"}
-	// If a hook server is killed while it has a message, the edge cannot know whether it handled it. The message
+	// If a hook server is killed while it has a message, the edge cannot know whether the server handled it. The message
 	// continues unchanged.
 	exhook.OnFailure.Publish = "ignore"
-	p := f.upstream(hooksService)
-	p.Balance, p.ExHook = "hash", &exhook
+	hookUpstream := f.gossipUpstream(hooksService)
+	hookUpstream.Balance, hookUpstream.ExHook = "hash", &exhook
 
 	c := configs.Default()
 	c.Admin.Bind = "127.0.0.1:0"
 	c.AccessLog.Path = ""
 	c.StateFile = filepath.Join(f.stateDir, "state.json")
 	c.Drain = configs.Drain{Over: f.plan.drainOver, OverWritten: true, Deadline: f.plan.drainOver + timeout}
-	c.Listeners = map[string]*configs.Listener{listenerName: &l, hooksName: &hooks}
-	c.Gossip = gossipSection("edge", f.keys)
-	c.Upstreams = map[string]*configs.Upstream{upstreamName: &u, hooksName: &p}
-	if addr := f.newCluster.Load(); addr != nil && *addr != "" {
+	c.Listeners = map[string]*configs.Listener{listenerName: &l, hooksName: &hookListener}
+	c.Gossip = gossipSection("edge", f.gossipKeyFile)
+	c.Upstreams = map[string]*configs.Upstream{upstreamName: &u, hooksName: &hookUpstream}
+	if addr := f.migrationTarget.Load(); addr != nil && *addr != "" {
 		n, e := configs.DefaultUpstream(), configs.DefaultEndpoint()
 		e.Address, e.Name = *addr, nodeName(addedBroker) // The name tells the edge whose hook calls belong to the endpoint.
 		n.Endpoints, n.SendProxy = []configs.Endpoint{e}, "v2"
 		c.Upstreams[newClusterName] = &n
-		l.Routes = []configs.Route{{Upstream: newClusterName}} // share 0%
+		l.Routes = []configs.Route{{Upstream: newClusterName}} // Its share is 0% at first.
 	}
-	if u := f.cluster.Load(); u != nil {
+	if u := f.sceneUpstream.Load(); u != nil {
 		c.Listeners[clusterName], c.Upstreams[clusterName] = clusterListener(), u
 	}
 	return &c, nil
 }
 
-// upstream returns the configuration of an upstream whose endpoints are those that are announced.
-func (f *front) upstream(service string) configs.Upstream {
+// gossipUpstream returns the configuration of an upstream whose endpoints are those that are announced.
+func (f *front) gossipUpstream(service string) configs.Upstream {
 	u := configs.DefaultUpstream()
 	u.Health.Passive.FailTimeout = f.plan.failTimeout
 	u.Gossip = service
 	return u
 }
 
-// gossip returns the address for other gossip members.
-func (f *front) gossip() (addr string, err error) {
+// gossipAddr returns the address at which other gossip members can join the edge.
+func (f *front) gossipAddr() (addr string, err error) {
 	ctx := context.Background()
-	found := until(ctx, timeout, func() bool {
+	found := pollUntil(ctx, timeout, func() bool {
 		var members []gossip.Member
 		members, err = f.admin.Members(ctx)
 		for _, m := range members {
@@ -189,8 +191,7 @@ func (f *front) gossip() (addr string, err error) {
 	return addr, err
 }
 
-// hooks returns the address for hook calls.
-func (f *front) hooks() string { return f.edge.Addresses(hooksName)[0].String() }
+func (f *front) hookAddr() string { return f.edge.Addresses(hooksName)[0].String() }
 
 func (f *front) addr() *net.TCPAddr { return f.edge.Addresses(listenerName)[0].(*net.TCPAddr) }
 
@@ -198,25 +199,25 @@ func (f *front) adminAddr() string { return f.edge.AdminAddress().String() }
 
 func (f *front) dashboard() string { return "http://" + f.adminAddr() + "/" }
 
-// reload changes the configuration and loads it through the admin address.
-func (f *front) reload(ctx context.Context, maxConnections int) error {
+func (f *front) reloadWithMaxConnections(ctx context.Context, maxConnections int) error {
 	f.maxConnections.Store(int64(maxConnections))
 	return f.reloadNow(ctx)
 }
 
-// reloadWith reloads with a route to a new cluster at addr, for no device yet, or without it if addr is empty.
-func (f *front) reloadWith(ctx context.Context, addr string) error {
-	f.newCluster.Store(&addr)
+// reloadWithMigrationTarget adds an upstream with the broker at addr, and a route that sends 0% of the devices there. An empty addr
+// removes both.
+func (f *front) reloadWithMigrationTarget(ctx context.Context, addr string) error {
+	f.migrationTarget.Store(&addr)
 	return f.reloadNow(ctx)
 }
 
-// reloadWithCluster reloads with a further upstream and its listener, or without them if u is nil.
-func (f *front) reloadWithCluster(ctx context.Context, u *configs.Upstream) error {
-	f.cluster.Store(u)
+// reloadWithSceneUpstream adds the upstream u and a listener for it. A nil u removes both.
+func (f *front) reloadWithSceneUpstream(ctx context.Context, u *configs.Upstream) error {
+	f.sceneUpstream.Store(u)
 	return f.reloadNow(ctx)
 }
 
-// reloadNow finishes even if ctx ends, so that a scene that is cut short knows which configuration it leaves.
+// reloadNow reloads through the admin API. It finishes even if ctx ends, so that an interrupted scene knows which configuration applies.
 func (f *front) reloadNow(ctx context.Context) error {
 	_, err := f.admin.Reload(context.WithoutCancel(ctx))
 	return err
@@ -228,14 +229,14 @@ func (f *front) endpoint(ctx context.Context, addr string) (admin.Endpoint, erro
 	if err != nil {
 		return admin.Endpoint{}, err
 	}
-	if e := endpoints(s, upstreamName, addr); len(e) == 1 {
+	if e := findEndpoints(s, upstreamName, addr); len(e) == 1 {
 		return e[0], nil
 	}
 	return admin.Endpoint{}, fmt.Errorf("the edge does not list endpoint %s", addr)
 }
 
-// endpoints returns the endpoints of an upstream with the given addresses, in that order.
-func endpoints(s admin.Status, upstream string, addrs ...string) (found []admin.Endpoint) {
+// findEndpoints returns the endpoints of an upstream with the given addresses, in that order.
+func findEndpoints(s admin.Status, upstream string, addrs ...string) (found []admin.Endpoint) {
 	for _, u := range s.Upstreams {
 		if u.Name != upstream {
 			continue
@@ -266,7 +267,7 @@ func (f *front) close() error {
 // release frees the port and removes the files.
 func (f *front) release() (err error) {
 	f.port.Release()
-	for _, name := range []string{f.caFile, f.keys} {
+	for _, name := range []string{f.caFile, f.gossipKeyFile} {
 		if name != "" {
 			err = errors.Join(err, os.Remove(name))
 		}
@@ -274,7 +275,7 @@ func (f *front) release() (err error) {
 	return errors.Join(err, os.RemoveAll(f.stateDir))
 }
 
-// lastLine keeps the latest line of the edge's log, which is shown in the table.
+// lastLine keeps the latest line of the edge's log, for the status table on the screen.
 type lastLine struct {
 	mu   sync.Mutex
 	line string
@@ -286,7 +287,7 @@ func (l *lastLine) Write(p []byte) (int, error) {
 	defer l.mu.Unlock()
 	line := bytes.TrimSpace(p)
 	if _, rest, ok := bytes.Cut(line, []byte(" ")); ok && bytes.HasPrefix(line, []byte("time=")) {
-		line = rest // the table shows the present
+		line = rest // Drop the timestamp.
 	}
 	l.line = string(line)
 	return len(p), nil

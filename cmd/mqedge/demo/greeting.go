@@ -35,7 +35,7 @@ func (d *demo) subscriberCommand() string {
 	return fmt.Sprintf("  mosquitto_sub --cafile %s -h 127.0.0.1 -p %d -t 'demo/#' -v", shellword.Quote(d.front.caFile), d.front.addr().Port)
 }
 
-// program is what starts mqedge in any folder: its name if it is in the PATH, otherwise its path.
+// program returns the command that starts mqedge from any directory: its name if it is in the PATH, otherwise its path.
 func program() string {
 	path, err := os.Executable()
 	if err != nil {

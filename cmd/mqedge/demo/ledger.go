@@ -24,14 +24,15 @@ type message struct {
 }
 
 type entry struct {
-	published                time.Time
-	receiver                 int
-	acked, delivered, cutOff bool
+	published        time.Time
+	receiver         int
+	acked, delivered bool
+	interrupted      bool // The sender or the receiver was disconnected meanwhile.
 }
 
 // tally counts all messages so far.
 type tally struct {
-	published, acknowledged, delivered, cutOff, lost int
+	published, acknowledged, delivered, interrupted, lost int
 }
 
 func newLedger() *ledger {
@@ -41,14 +42,14 @@ func newLedger() *ledger {
 // published must be called before the message is sent; connected says whether both connections exist.
 func (l *ledger) published(m message, receiver int, connected bool, now time.Time) {
 	l.counts.published++
-	l.open[m] = &entry{published: now, receiver: receiver, cutOff: !connected}
+	l.open[m] = &entry{published: now, receiver: receiver, interrupted: !connected}
 }
 
 func (l *ledger) acknowledged(m message) {
 	if e := l.open[m]; e != nil && !e.acked {
 		e.acked = true
 		l.counts.acknowledged++
-		l.settle(m, e)
+		l.forgetIfComplete(m, e)
 	}
 }
 
@@ -58,11 +59,11 @@ func (l *ledger) delivered(m message, now time.Time) {
 		e.delivered = true
 		l.counts.delivered++
 		l.latency.add(now.Sub(e.published))
-		l.settle(m, e)
+		l.forgetIfComplete(m, e)
 	}
 }
 
-func (l *ledger) settle(m message, e *entry) {
+func (l *ledger) forgetIfComplete(m message, e *entry) {
 	if e.acked && e.delivered {
 		delete(l.open, m)
 	}
@@ -72,23 +73,23 @@ func (l *ledger) settle(m message, e *entry) {
 func (l *ledger) disconnected(device int) {
 	for m, e := range l.open {
 		if m.sender == device || e.receiver == device {
-			e.cutOff = true
+			e.interrupted = true
 		}
 	}
 }
 
-// pending returns the number of messages that have to arrive still.
+// pending returns the number of messages that must still arrive.
 func (l *ledger) pending() int {
 	n := 0
 	for _, e := range l.open {
-		if !e.cutOff {
+		if !e.interrupted {
 			n++
 		}
 	}
 	return n
 }
 
-// tally settles messages that are older than timeout, and returns the counts.
+// tally stops waiting for messages that are older than timeout, and returns the counts.
 func (l *ledger) tally(now time.Time) tally {
 	for m, e := range l.open {
 		if now.Sub(e.published) < timeout {
@@ -96,10 +97,10 @@ func (l *ledger) tally(now time.Time) tally {
 		}
 		delete(l.open, m)
 		switch {
-		case !e.cutOff:
+		case !e.interrupted:
 			l.counts.lost++
 		case !e.delivered:
-			l.counts.cutOff++
+			l.counts.interrupted++
 		}
 	}
 	return l.counts
@@ -133,10 +134,10 @@ func (l *latencies) quantile(q float64) time.Duration {
 
 // rate measures how fast a counter grows.
 type rate struct {
-	moments []moment
+	samples []sample
 }
 
-type moment struct {
+type sample struct {
 	at    time.Time
 	count int
 }
@@ -145,11 +146,11 @@ const rateWindow = 3 * time.Second
 
 // perSecond adds a measurement and returns the rate over the window before it.
 func (r *rate) perSecond(now time.Time, count int) float64 {
-	r.moments = append(r.moments, moment{now, count})
-	for len(r.moments) > 2 && now.Sub(r.moments[0].at) > rateWindow {
-		r.moments = r.moments[1:]
+	r.samples = append(r.samples, sample{now, count})
+	for len(r.samples) > 2 && now.Sub(r.samples[0].at) > rateWindow {
+		r.samples = r.samples[1:]
 	}
-	first := r.moments[0]
+	first := r.samples[0]
 	if elapsed := now.Sub(first.at).Seconds(); elapsed > 0 {
 		return float64(count-first.count) / elapsed
 	}

@@ -25,21 +25,21 @@ func TestAMessageIsLostOnlyIfBothConnectionsLasted(t *testing.T) {
 		"delivered, never acknowledged": {true, func(l *ledger) { l.delivered(m, start) },
 			tally{published: 1, delivered: 1, lost: 1}},
 		"the sender's connection ends": {true, func(l *ledger) { l.disconnected(m.sender) },
-			tally{published: 1, cutOff: 1}},
+			tally{published: 1, interrupted: 1}},
 		"the receiver's connection ends": {true, func(l *ledger) { l.acknowledged(m); l.disconnected(receiver) },
-			tally{published: 1, acknowledged: 1, cutOff: 1}},
+			tally{published: 1, acknowledged: 1, interrupted: 1}},
 		"another's connection ends": {true, func(l *ledger) { l.acknowledged(m); l.disconnected(3) },
 			tally{published: 1, acknowledged: 1, lost: 1}},
 		"it arrives although a connection ends": {true, func(l *ledger) { l.disconnected(m.sender); l.delivered(m, start) },
 			tally{published: 1, delivered: 1}},
 		"the receiver was not connected": {false, func(l *ledger) { l.acknowledged(m) },
-			tally{published: 1, acknowledged: 1, cutOff: 1}},
+			tally{published: 1, acknowledged: 1, interrupted: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLedger()
 			l.published(m, receiver, test.connected, start)
 			test.then(l)
-			if early := l.tally(start.Add(timeout - 1)); early.lost > 0 || early.cutOff > 0 {
+			if early := l.tally(start.Add(timeout - 1)); early.lost > 0 || early.interrupted > 0 {
 				t.Errorf("decided before its time: %+v", early)
 			}
 			if got := l.tally(start.Add(timeout)); got != test.want {

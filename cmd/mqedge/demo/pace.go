@@ -11,13 +11,13 @@ import (
 type pace struct {
 	over     time.Duration // The time over which the edge should spread them.
 	quarters [4]int        // How many came in each quarter of that time.
-	took     time.Duration // The time from the beginning of the drain to the last one.
-	pause    time.Duration // The longest time for which the host did not run the demo meanwhile.
+	took     time.Duration // The time from the beginning of the drain to the last departure.
+	stall    time.Duration // The longest time for which the host did not run the demo meanwhile.
 }
 
-// newPace counts the quarters from the first departure, because gossip delays the beginning. Later ones count in the last quarter.
-func newPace(sinceBeginning []time.Duration, over, pause time.Duration) pace {
-	p := pace{over: over, pause: pause}
+// newPace counts the quarters from the first departure, because gossip delays the beginning. Overdue departures count in the last quarter.
+func newPace(sinceBeginning []time.Duration, over, stall time.Duration) pace {
+	p := pace{over: over, stall: stall}
 	if len(sinceBeginning) == 0 {
 		return p
 	}
@@ -32,25 +32,25 @@ func newPace(sinceBeginning []time.Duration, over, pause time.Duration) pace {
 func (p pace) String() string {
 	n := p.quarters
 	text := fmt.Sprintf("%d, %d, %d and %d in each quarter of %v", n[0], n[1], n[2], n[3], p.over)
-	if p.wasPaused() {
-		text += ", while the busy host paused the demo for " + brief(p.pause)
+	if p.wasStalled() {
+		text += ", while the busy host paused the demo for " + brief(p.stall)
 	}
 	return text
 }
 
-// isGradual returns false if nearly all departures came at once. But the edge rightly catches up after a pause, so then it is only
-// required not to have finished early.
+// isGradual reports whether no quarter had more than 90% of the departures. The edge rightly catches up at once after a stall, so then it
+// is enough that the drain did not finish early.
 func (p pace) isGradual() bool {
 	n := p.quarters
 	isSpread := 10*slices.Max(n[:]) <= 9*(n[0]+n[1]+n[2]+n[3])
-	mayHaveCaughtUp := p.wasPaused() && p.took >= p.over/2
+	mayHaveCaughtUp := p.wasStalled() && p.took >= p.over/2
 	return isSpread || mayHaveCaughtUp
 }
 
-func (p pace) wasPaused() bool { return p.pause >= p.over/4 }
+func (p pace) wasStalled() bool { return p.stall >= p.over/4 }
 
-// longestPause calls f, and returns the longest time for which this process did not run meanwhile.
-func longestPause(f func()) (longest time.Duration) {
+// longestStall calls f, and returns the longest time for which this process did not run meanwhile.
+func longestStall(f func()) (longest time.Duration) {
 	const interval = 10 * time.Millisecond
 	done, last := make(chan struct{}), time.Now()
 	var watching sync.WaitGroup

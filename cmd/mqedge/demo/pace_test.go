@@ -39,9 +39,9 @@ func TestAPauseOfTheHostExcusesLateDisconnectsButNotEarlyOnes(t *testing.T) {
 
 func TestWaitingIsNoPauseOfTheHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := pace{over: time.Second, pause: longestPause(func() { time.Sleep(time.Second) })}
-		if p.wasPaused() {
-			t.Errorf("a pause of %v was measured", p.pause)
+		p := pace{over: time.Second, stall: longestStall(func() { time.Sleep(time.Second) })}
+		if p.wasStalled() {
+			t.Errorf("a pause of %v was measured", p.stall)
 		}
 	})
 }

@@ -3,41 +3,43 @@ package demo
 import "time"
 
 const (
-	minDuration = 10 * time.Second // the scenes need that long
-	storyLength = 30 * time.Second // if a playground follows
+	minDuration = 10 * time.Second // The scenes need that long.
+	storyLength = 30 * time.Second // How long the scenes take if Options.Duration is 0.
 
-	// timeout is how long something may take before a promise counts as broken. On an idle machine everything takes a
-	// fraction of a second. This is long enough for a machine with ten times the load that it can handle.
+	// timeout is how long a scene waits for an effect before its check fails. On an idle machine everything takes a fraction of a second.
+	// The margin is for a machine that is overloaded tenfold.
 	timeout = 10 * time.Second
 
-	// maxTrialWait is how long a hook server that has returned may get no messages. If calls were open when it was killed, the edge
-	// ejects it, and later tries it with logins first, because another server can repeat those. No device logs in during that scene.
+	// maxTrialWait is how long a restarted hook server may get no calls about messages. If calls were in flight when it was killed, the
+	// edge first sends it only authenticate and authorize calls, which are safe to retry elsewhere. No device logs in during that scene,
+	// so this trial phase lasts until its timeout.
 	maxTrialWait = 10 * time.Second
 
-	// maxOutage is how long a hook server is away at most. The edge tries to connect less and less often; after this
-	// time, still within timeout.
+	// maxOutage limits how long the killed hook server stays down. The edge redials with exponential backoff, and its next attempt must
+	// still come within timeout.
 	maxOutage = 3 * time.Second
 )
 
-// plan has the times of the scenes from the start.
+// plan is the demo's schedule: when each scene begins, measured from the start.
 type plan struct {
 	reload, kill, revive, add, withdraw, killHooks, reviveHooks, end time.Duration
 
-	failTimeout time.Duration // fail_timeout of the edge
-	drainOver   time.Duration // drain.over of the edge
+	failTimeout time.Duration // The edge's fail_timeout.
+	drainOver   time.Duration // The edge's drain.over: the time over which a drain spreads its disconnects.
 }
 
-// planFor scales the scenes to a duration. Zero means that a playground follows them.
+// planFor scales the scenes to a duration. Zero means that the playground follows them: the demo keeps serving until Ctrl-C.
 func planFor(d time.Duration) plan {
 	if d == 0 {
 		p := planFor(storyLength)
 		p.end = 0                 // The playground opens right after the last scene.
-		p.drainOver = time.Second // so that Ctrl-C takes effect soon
+		p.drainOver = time.Second // Ctrl-C should take effect soon.
 		return p
 	}
 	d = max(d, minDuration)
 	unit := d / 24
-	drainOver := min(max(2*unit, time.Second), 3*time.Second).Truncate(100 * time.Millisecond) // The edge's messages quote it.
+	// The value is rounded, because the edge's messages quote it.
+	drainOver := min(max(2*unit, time.Second), 3*time.Second).Truncate(100 * time.Millisecond)
 	return plan{
 		reload: 2*unit + unit/2, kill: 5 * unit, revive: 8 * unit, add: 10 * unit, withdraw: 12 * unit,
 		killHooks: 15 * unit, reviveHooks: 15*unit + min(11*unit/4, maxOutage), end: d - drainOver - unit/2,

@@ -7,9 +7,9 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// servePlayground lets the devices publish until ctx ends. Nothing is judged meanwhile.
+// servePlayground lets the devices publish until ctx ends, so that the user can experiment. Nothing is checked meanwhile.
 func (d *demo) servePlayground(ctx context.Context) {
-	d.fleet.quiet.Store(false)
+	d.fleet.publishingPaused.Store(false)
 	// The commands are not part of the table, which cuts off long lines, and whose updates may clear a selection.
 	d.screen.print(
 		summaryOf(d.promises.beforeShutdown()),

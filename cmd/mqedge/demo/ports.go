@@ -7,14 +7,14 @@ import (
 	"github.com/mqedge/mqedge/internal/heldport"
 )
 
-// serverPorts are the ports of servers that the demo kills and revives. No other socket gets them meanwhile.
+// serverPorts are the ports of servers that the demo kills and revives. On Linux, no other socket gets them meanwhile.
 type serverPorts []heldport.Port
 
-// holdPorts holds a port for each of count servers. If possible, each has an IP address of its own, from 127.0.0.first on.
-func holdPorts(first, count int) (serverPorts, error) {
+// holdPorts holds a port for each of count servers. If possible, each has an IP address of its own, from 127.0.0.firstOctet on.
+func holdPorts(firstOctet, count int) (serverPorts, error) {
 	var ports serverPorts
 	for i := range count {
-		ip := netip.MustParseAddr(loopback(fmt.Sprintf("127.0.0.%d", first+i)))
+		ip := netip.MustParseAddr(loopback(fmt.Sprintf("127.0.0.%d", firstOctet+i)))
 		p, err := heldport.Hold(netip.AddrPortFrom(ip, 0))
 		if err != nil {
 			ports.release()

@@ -12,46 +12,47 @@ import (
 type outcome int
 
 const (
-	promiseNotReached outcome = iota
+	promiseNotReached outcome = iota // No scene has checked the promise yet.
 	promiseKept
 	promiseBroken  // It is final.
-	promiseSkipped // A visitor has intervened before it was judged.
+	promiseSkipped // The demo's user has changed the edge before the promise was checked.
 )
 
 func (o outcome) String() string { return [...]string{"not reached", "kept", "broken", "skipped"}[o] }
 
 // promise is something that mqedge promises, and what was measured.
 type promise struct {
-	text    string
-	outcome outcome
-	figure  string
+	text        string // Empty if this run lacks the scene.
+	outcome     outcome
+	measurement string
 }
 
 // promises are in the order of the scenes.
 type promises struct {
-	found, tls, addresses, reload, kill, ejection, comeback, added, withdrawn, failover, rejoined, outage, migrated, live, lone, upgrade, calm, messages, calls, drain promise
+	found, tls, addresses, reload, kill, ejection, comeback, added, withdrawn                     promise
+	failover, rejoined, outage, migrated, live, lone, upgrade, noProblems, messages, calls, drain promise
 }
 
 func newPromises() *promises {
 	p := &promises{
-		found:     promise{text: "the edge learns by gossip everything that an agent announces"},
-		tls:       promise{text: "every device connects through TLS"},
-		addresses: promise{text: "the brokers see each device's own address, through the PROXY protocol"},
-		reload:    promise{text: "a reload under traffic ends no connection and refuses none"},
-		kill:      promise{text: fmt.Sprintf("the devices of a killed broker reconnect to other brokers within %v", timeout)},
-		ejection:  promise{text: "the edge finds a killed broker down"},
-		comeback:  promise{text: "a broker that returns gets connections again"},
-		added:     promise{text: fmt.Sprintf("a broker that is announced later is in use within %v and gets devices", timeout)},
-		withdrawn: promise{text: "the devices of a withdrawn broker move to other brokers gradually"},
-		failover:  promise{text: fmt.Sprintf("the hook calls of a killed hook server go to the other one within %v", timeout)},
-		rejoined:  promise{text: "a hook server that returns gets OnProviderLoaded first, and its devices again"},
-		outage:    promise{text: "no hook call is lost when a hook server is killed and comes back"},
-		migrated:  promise{text: "a share of the devices moves to a new cluster, and the others stay"},
-		lone:      promise{text: "a node that is outside its cluster gets no devices"},
-		calm:      promise{text: "the list of problems is empty after each scene"},
-		messages:  promise{text: "no QoS 1 message is lost while its connections last"},
-		calls:     promise{text: "every hook call of a broker is answered correctly and in time"},
-		drain:     promise{text: "a drain closes connections gradually and leaves none"},
+		found:      promise{text: "the edge learns by gossip everything that an agent announces"},
+		tls:        promise{text: "every device connects through TLS"},
+		addresses:  promise{text: "the brokers see each device's own address, through the PROXY protocol"},
+		reload:     promise{text: "a reload under traffic ends no connection and refuses none"},
+		kill:       promise{text: fmt.Sprintf("the devices of a killed broker reconnect to other brokers within %v", timeout)},
+		ejection:   promise{text: "the edge finds a killed broker down"},
+		comeback:   promise{text: "a broker that returns gets connections again"},
+		added:      promise{text: fmt.Sprintf("a broker that is announced later is in use within %v and gets devices", timeout)},
+		withdrawn:  promise{text: "the devices of a withdrawn broker move to other brokers gradually"},
+		failover:   promise{text: fmt.Sprintf("the hook calls of a killed hook server go to the other one within %v", timeout)},
+		rejoined:   promise{text: "a hook server that returns gets OnProviderLoaded first, and its devices again"},
+		outage:     promise{text: "no hook call is lost when a hook server is killed and comes back"},
+		migrated:   promise{text: "a share of the devices moves to a new cluster, and the others stay"},
+		lone:       promise{text: "a node that is outside its cluster gets no devices"},
+		noProblems: promise{text: "the list of problems is empty after each scene"},
+		messages:   promise{text: "no QoS 1 message is lost while its connections last"},
+		calls:      promise{text: "every hook call of a broker is answered correctly and in time"},
+		drain:      promise{text: "a drain closes connections gradually and leaves none"},
 	}
 	if hasLiveMoves {
 		p.live.text = "a node is drained without disconnecting its devices"
@@ -61,9 +62,9 @@ func newPromises() *promises {
 
 func (p *promise) record(kept bool, format string, args ...any) {
 	if p.outcome == promiseBroken {
-		return // keep the figure of the failure
+		return // Keep the measurement of the failure.
 	}
-	p.outcome, p.figure = promiseBroken, fmt.Sprintf(format, args...)
+	p.outcome, p.measurement = promiseBroken, fmt.Sprintf(format, args...)
 	if kept {
 		p.outcome = promiseKept
 	}
@@ -73,18 +74,18 @@ func (p *promise) record(kept bool, format string, args ...any) {
 func (p *promise) lines() []string {
 	switch p.outcome {
 	case promiseKept:
-		return wrap("  ✓ ", p.text+": "+p.figure)
+		return wrap("  ✓ ", p.text+": "+p.measurement)
 	case promiseBroken:
-		return wrap("  ✗ ", p.text+": "+p.figure)
+		return wrap("  ✗ ", p.text+": "+p.measurement)
 	}
 	return wrap("  – ", p.text+": "+p.outcome.String())
 }
 
-// all leaves out the promises without a text, which this demo does not make.
+// all returns the promises that this run of the demo makes.
 func (p *promises) all() []*promise {
 	all := []*promise{
 		&p.found, &p.tls, &p.addresses, &p.reload, &p.kill, &p.ejection, &p.comeback, &p.added, &p.withdrawn,
-		&p.failover, &p.rejoined, &p.outage, &p.migrated, &p.live, &p.lone, &p.upgrade, &p.calm, &p.messages, &p.calls, &p.drain,
+		&p.failover, &p.rejoined, &p.outage, &p.migrated, &p.live, &p.lone, &p.upgrade, &p.noProblems, &p.messages, &p.calls, &p.drain,
 	}
 	return slices.DeleteFunc(all, func(each *promise) bool { return each.text == "" })
 }
@@ -93,7 +94,7 @@ func (p *promises) beforeShutdown() []*promise {
 	return slices.DeleteFunc(p.all(), func(each *promise) bool { return each == &p.drain })
 }
 
-// skipRest marks the promises that have not been judged as skipped.
+// skipRest marks the promises that have not been checked as skipped.
 func (p *promises) skipRest() {
 	for _, each := range p.all() {
 		if each.outcome == promiseNotReached {
@@ -102,14 +103,14 @@ func (p *promises) skipRest() {
 	}
 }
 
-// err returns an error with the broken promises, and with whole also those that were not reached.
-func (p *promises) err(whole bool) error {
+// err returns an error that lists the broken promises, or nil.
+func (p *promises) err(includeNotReached bool) error {
 	var failed []string
 	for _, each := range p.all() {
 		switch {
 		case each.outcome == promiseBroken:
-			failed = append(failed, fmt.Sprintf("%s (%s)", each.text, each.figure))
-		case whole && each.outcome == promiseNotReached:
+			failed = append(failed, fmt.Sprintf("%s (%s)", each.text, each.measurement))
+		case includeNotReached && each.outcome == promiseNotReached:
 			failed = append(failed, each.text+" (not reached)")
 		}
 	}

@@ -28,13 +28,14 @@ func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {
 		},
 		members:  []gossip.Member{{Host: "edge", Addr: netip.MustParseAddrPort("127.0.0.1:35001"), Alive: true, Self: true}, {Host: "agent"}},
 		hookLoad: [2]hookLoad{{calls: 1209, perSecond: 147.4, clients: 48}, {calls: 575, clients: 0}},
-		calls:    account{answered: 1784, lost: 2}, callP50: 500 * time.Microsecond, callP99: 12 * time.Millisecond,
-		devices: []state{
-			{connected: true, tls: 0x304, mqtt: 5}, {connected: true, tls: 0x303, mqtt: 4}, {tls: 0x304, mqtt: 5},
+		calls:    callStats{answered: 1784, lost: 2}, callP50: 500 * time.Microsecond, callP99: 12 * time.Millisecond,
+		devices: []deviceState{
+			{connected: true, tlsVersion: 0x304, mqttVersion: 5}, {connected: true, tlsVersion: 0x303, mqttVersion: 4},
+			{tlsVersion: 0x304, mqttVersion: 5},
 		},
 		messages: tally{delivered: 12345, lost: 1}, perSecond: 191.7, p50: 340 * time.Microsecond, p99: 12 * time.Millisecond,
-		seen: []string{"127.0.1.1:35549", "127.0.1.3:58343"}, log: `level=WARN msg="endpoint is down"`,
-		dashboard: "http://127.0.0.1:40000/",
+		clientAddrs: []string{"127.0.1.1:35549", "127.0.1.3:58343"}, log: `level=WARN msg="endpoint is down"`,
+		dashboardURL: "http://127.0.0.1:40000/",
 	}
 	want := `
               ENDPOINT           STATE       SOURCE  ACTIVE  ATTEMPTS  FAILURES

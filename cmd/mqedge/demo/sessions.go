@@ -11,7 +11,7 @@ import (
 	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
-// Some scenes have their own nodes and devices, so that they do not disturb the fleet.
+// Some scenes have their own nodes and devices, so that they do not disturb the demo's main devices.
 const (
 	clusterName    = "cluster" // The name of the listener and of the upstream.
 	clusterDevices = 8
@@ -61,7 +61,8 @@ func clusterUpstream(nodes []*broker.Node) *configs.Upstream {
 	return &u
 }
 
-// connectToCluster returns devices by the topic that each subscribes to. The caller calls disconnect, even after an error.
+// connectToCluster connects a scene's own devices, and returns them by client id, which is also the topic that each subscribes to. The
+// caller calls disconnect, even after an error.
 func (d *demo) connectToCluster(ctx context.Context) (devices map[string]*client, disconnect func(), err error) {
 	return connectDevices(ctx, d.front.edge.Addresses(clusterName)[0].(*net.TCPAddr), d.front.roots)
 }
@@ -75,7 +76,7 @@ func connectDevices(ctx context.Context, address *net.TCPAddr, roots *x509.CertP
 		}
 	}
 	for _, id := range meterIDs() {
-		c, err := dial(ctx, address, nil, &tls.Config{RootCAs: roots, ServerName: "localhost"}, 5)
+		c, err := dial(ctx, address, nil, &tls.Config{RootCAs: roots, ServerName: "localhost"}, mqtt5)
 		if err != nil {
 			return devices, disconnect, err
 		}

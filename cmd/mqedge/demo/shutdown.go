@@ -6,40 +6,44 @@ import (
 	"time"
 )
 
-// shutDown is the last scene, in which the edge drains. It is played after Ctrl-C too.
+// shutDown is the last scene. It checks the promise that a graceful shutdown disconnects the simulated devices (the fleet) gradually, and
+// closes the port. It is played after Ctrl-C too.
 func (d *demo) shutDown() {
-	d.fleet.quiet.Store(true)
-	d.cluster.unhook()
-	d.fleet.retired.Store(true)
-	addr, n := d.front.addr().String(), connected(d.fleet.snapshot())
-	d.screen.logf("The edge drains, as on SIGTERM: it stops accepting clients, and disconnects the %d devices evenly over %v.", n, d.plan.drainOver)
+	d.fleet.publishingPaused.Store(true)
+	d.cluster.disableHooks()
+	d.fleet.reconnectsDisabled.Store(true)
+	addr, connected := d.front.addr().String(), countConnected(d.fleet.snapshot())
+	d.screen.logf("The edge drains, as on SIGTERM: it stops accepting clients, and disconnects the %d devices evenly over %v.",
+		connected, d.plan.drainOver)
 	began := time.Now()
 	var took time.Duration
-	left, gone := 0, false
-	pause := longestPause(func() {
+	remaining, allClosed := 0, false
+	stall := longestStall(func() {
 		d.front.drain()
 		took = time.Since(began)
-		gone = until(context.Background(), timeout, func() bool {
-			left = connected(d.fleet.snapshot()) + len(d.cluster.clients())
-			return left == 0
+		allClosed = pollUntil(context.Background(), timeout, func() bool {
+			remaining = countConnected(d.fleet.snapshot()) + len(d.cluster.clients())
+			return remaining == 0
 		})
 	})
-	var ends []time.Duration
+	var disconnects []time.Duration
 	for _, s := range d.fleet.snapshot() {
-		if !s.connected && s.until.After(began) {
-			ends = append(ends, s.until.Sub(began))
+		if !s.connected && s.disconnectedAt.After(began) {
+			disconnects = append(disconnects, s.disconnectedAt.Sub(began))
 		}
 	}
-	pace := newPace(ends, d.plan.drainOver, pause)
-	d.screen.logf("The drain took %s and closed %d connections (%v); %d are left.", brief(took), len(ends), pace, left)
-	if n == 0 || d.promises.tls.outcome == promiseNotReached {
+	pace := newPace(disconnects, d.plan.drainOver, stall)
+	d.screen.logf("The drain took %s and closed %d connections (%v); %d are left.", brief(took), len(disconnects), pace, remaining)
+	fleetWasStarting := d.promises.tls.outcome == promiseNotReached // The first scene checks TLS once the fleet has connected.
+	if connected == 0 || fleetWasStarting {
 		return // The first few devices cannot show whether a drain is gradual.
 	}
 	c, err := net.DialTimeout("tcp", addr, time.Second)
 	if err == nil {
 		_ = c.Close()
 	}
-	d.judge(&d.promises.drain, gone && err != nil && pace.isGradual(),
+	portClosed := err != nil
+	d.recordPromise(&d.promises.drain, allClosed && portClosed && pace.isGradual(),
 		"%d closed in %s (%v); %d left; the port is %s",
-		len(ends), brief(took), pace, left, map[bool]string{true: "closed", false: "still open"}[err != nil])
+		len(disconnects), brief(took), pace, remaining, map[bool]string{true: "closed", false: "still open"}[portClosed])
 }

@@ -31,20 +31,22 @@ func TestTheStoryFitsIntoItsTime(t *testing.T) {
 }
 
 func TestWhoReturnedHasANewConnection(t *testing.T) {
-	before := []state{{id: "a", connections: 1, connected: true}, {id: "b", connections: 1, connected: true}, {id: "c", connections: 2, connected: true}}
-	now := []state{
-		{id: "a", connections: 2, connected: true, since: start.Add(time.Second)},
-		{id: "b", connections: 2, connected: false, since: start.Add(2 * time.Second)}, // and lost it again
+	before := []deviceState{
+		{id: "a", connections: 1, connected: true}, {id: "b", connections: 1, connected: true}, {id: "c", connections: 2, connected: true},
+	}
+	now := []deviceState{
+		{id: "a", connections: 2, connected: true, connectedAt: start.Add(time.Second)},
+		{id: "b", connections: 2, connected: false, connectedAt: start.Add(2 * time.Second)}, // and lost it again
 		{id: "c", connections: 2, connected: true},
 	}
 	who := map[string]bool{"a": true, "b": true}
-	if n, last := returned(before, now, who, start); n != 1 || last != time.Second {
+	if n, last := countReconnected(before, now, who, start); n != 1 || last != time.Second {
 		t.Errorf("%d returned, the last after %v; want 1 after 1s", n, last)
 	}
-	if n := undisturbed(before, now, nil); n != 1 {
+	if n := countUndisturbed(before, now, nil); n != 1 {
 		t.Errorf("%d undisturbed, want 1", n)
 	}
-	if n := undisturbed(before, now, map[string]bool{"c": true}); n != 0 {
+	if n := countUndisturbed(before, now, map[string]bool{"c": true}); n != 0 {
 		t.Errorf("%d undisturbed besides c, want none", n)
 	}
 }

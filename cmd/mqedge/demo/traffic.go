@@ -7,10 +7,10 @@ import (
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
-// The promises about the messages and hook calls of the whole story.
+// The checks that no message and no hook call was lost during any scene.
 
-// settleTraffic stops the publishing, waits for the pending messages and calls, and judges them. After Ctrl-C it waits only briefly.
-func (d *demo) settleTraffic(ctx context.Context) {
+// finishTraffic stops the publishing, waits for the pending messages and calls, and checks them. After Ctrl-C it waits only briefly.
+func (d *demo) finishTraffic(ctx context.Context) {
 	if d.visitor.hasIntervened() {
 		return
 	}
@@ -18,43 +18,45 @@ func (d *demo) settleTraffic(ctx context.Context) {
 	if ctx.Err() != nil {
 		limit = time.Second
 	}
-	d.fleet.quiet.Store(true)
+	d.fleet.publishingPaused.Store(true)
 	stopped := time.Now()
-	if until(context.Background(), limit, func() bool { return d.fleet.pending() == 0 }) {
-		d.judgeMessages(stopped.Add(timeout)) // The interrupted messages can be settled too.
+	if pollUntil(context.Background(), limit, func() bool { return d.fleet.pending() == 0 }) {
+		// pending omits the undelivered messages whose connection has ended. A time in the future expires them, so that they are counted too.
+		d.checkMessages(stopped.Add(timeout))
 	} else {
-		d.judgeMessages(time.Now())
+		d.checkMessages(time.Now())
 	}
-	until(context.Background(), limit+time.Second, func() bool { return d.calls.pending() == 0 })
-	d.judgeCalls()
+	pollUntil(context.Background(), limit+time.Second, func() bool { return d.hookCalls.pending() == 0 })
+	d.checkCalls()
 }
 
-// judgeLosses records lost messages and calls during the story, so that a visitor's later command does not hide them.
-func (d *demo) judgeLosses() {
+// checkLosses records lost messages and calls after each scene, because nothing is recorded once the user has changed the edge.
+func (d *demo) checkLosses() {
 	now := time.Now()
 	if messages, _, _ := d.fleet.messages(now); messages.lost > 0 {
-		d.judgeMessages(now)
+		d.checkMessages(now)
 	}
-	if calls, _, _ := d.calls.total(); calls.lost > 0 {
-		d.judgeCalls()
+	if calls, _, _ := d.hookCalls.total(); calls.lost > 0 {
+		d.checkCalls()
 	}
 }
 
-func (d *demo) judgeMessages(now time.Time) {
+func (d *demo) checkMessages(now time.Time) {
 	t, p50, p99 := d.fleet.messages(now)
 	if t.delivered+t.lost == 0 {
-		return // interrupted before any message was settled
+		return // The demo was interrupted before any message was delivered or lost.
 	}
-	d.judge(&d.promises.messages, t.lost == 0,
+	d.recordPromise(&d.promises.messages, t.lost == 0,
 		"%s published, %s acknowledged, %s delivered, %d interrupted by the end of a connection, %d lost; recent latency p50 %s, p99 %s",
-		numtext.Grouped(t.published), numtext.Grouped(t.acknowledged), numtext.Grouped(t.delivered), t.cutOff, t.lost, brief(p50), brief(p99))
+		numtext.Grouped(t.published), numtext.Grouped(t.acknowledged), numtext.Grouped(t.delivered), t.interrupted, t.lost,
+		brief(p50), brief(p99))
 }
 
-func (d *demo) judgeCalls() {
-	a, p50, p99 := d.calls.total()
+func (d *demo) checkCalls() {
+	a, p50, p99 := d.hookCalls.total()
 	if a.answered+a.lost == 0 {
-		return // interrupted before any call
+		return // The demo was interrupted before any call.
 	}
-	d.judge(&d.promises.calls, a.lost == 0,
-		"%v; %d interrupted because their broker was killed; recent latency p50 %s, p99 %s", a, a.cutOff, brief(p50), brief(p99))
+	d.recordPromise(&d.promises.calls, a.lost == 0,
+		"%v; %d interrupted because their broker was killed; recent latency p50 %s, p99 %s", a, a.interrupted, brief(p50), brief(p99))
 }

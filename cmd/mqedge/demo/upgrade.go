@@ -41,15 +41,15 @@ func (d *demo) upgrade(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		d.judge(&d.promises.upgrade, false, "%v", err)
+		d.recordPromise(&d.promises.upgrade, false, "%v", err)
 		d.screen.logf("The upgrade failed: %v", err)
 		return
 	}
-	d.judge(&d.promises.upgrade, kept == clusterDevices, "%d of %d kept their TLS connection", kept, clusterDevices)
+	d.recordPromise(&d.promises.upgrade, kept == clusterDevices, "%d of %d kept their TLS connection", kept, clusterDevices)
 	d.screen.logf("The old process has ended. %d of %d devices still get their messages on the same connection.", kept, clusterDevices)
 }
 
-// upgradeChild returns how many devices have noticed nothing.
+// upgradeChild starts an edge, connects devices, upgrades the edge, and counts the devices that have kept their connection.
 func (d *demo) upgradeChild(ctx context.Context) (kept int, err error) {
 	nodes, stop, err := startNodes(1)
 	if err != nil {
@@ -61,7 +61,7 @@ func (d *demo) upgradeChild(ctx context.Context) (kept int, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if err := writeChildFiles(dir, nodes[0].Addr(), d.front.pair); err != nil {
+	if err := writeChildFiles(dir, nodes[0].Addr(), d.front.keyPair); err != nil {
 		return 0, err
 	}
 	c, err := startChild(d.options.Program, dir)
@@ -82,7 +82,7 @@ func (d *demo) upgradeChild(ctx context.Context) (kept int, err error) {
 	if _, err := terminal.Upgrade(ctx, client, nil, func(string) {}); err != nil {
 		return 0, err
 	}
-	if !until(ctx, timeout, c.hasEnded) {
+	if !pollUntil(ctx, timeout, c.hasEnded) {
 		return 0, errors.New("the old process still runs")
 	}
 	return countEchoes(devices), nil
@@ -125,7 +125,7 @@ func startChild(program, dir string) (*child, error) {
 	c := &child{pid: cmd.Process.Pid, logFile: log.Name(), ended: make(chan struct{}), output: output}
 	go func() {
 		defer close(c.ended)
-		_ = cmd.Wait() // The devices show whether it has worked.
+		_ = cmd.Wait() // The devices show whether the upgrade has worked.
 	}()
 	return c, nil
 }
@@ -133,7 +133,7 @@ func startChild(program, dir string) (*child, error) {
 // await waits until the edge serves, and returns a client of its admin address and the address of its listener.
 func (c *child) await(ctx context.Context) (*admin.Client, *net.TCPAddr, error) {
 	var log []byte
-	until(ctx, timeout, func() bool {
+	pollUntil(ctx, timeout, func() bool {
 		ended := c.hasEnded()
 		log, _ = os.ReadFile(c.logFile)
 		return ended || loggedAdminAddress.Match(log)

@@ -126,7 +126,7 @@ func (v *visit) wantHealthyPlayground() {
 	before, _, _ := v.fleet.messages(time.Now())
 	testwait.Until(v.t, "all devices are connected, and messages flow", func() bool {
 		now, _, _ := v.fleet.messages(time.Now())
-		return connected(v.fleet.snapshot()) == fleetSize && now.delivered > before.delivered+fleetSize
+		return countConnected(v.fleet.snapshot()) == fleetSize && now.delivered > before.delivered+fleetSize
 	})
 	testwait.For(v.t, func() string {
 		for _, u := range must.Value(v.api().Status(v.t.Context()))(v.t).Upstreams {

@@ -9,11 +9,12 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
-// ownName is the user name of the demo's devices, and the token of its commands. It only tells them from a visitor's, and protects nothing.
+// ownName is the user name of the demo's devices, and the token of its commands. It only identifies them, and protects nothing.
 const ownName = "mqedge-demo"
 
-// visitor notices when somebody else changes what the demo measures. Its methods may be called concurrently.
-type visitor struct {
+// visitorMonitor notices when the visitor, the person who runs the demo, changes what the demo measures. Its methods may be called
+// concurrently.
+type visitorMonitor struct {
 	onChange func()
 
 	commands sync.RWMutex           // Each of the visitor's commands holds the read lock while it runs.
@@ -21,7 +22,7 @@ type visitor struct {
 }
 
 // wrapCommand notices the commands that the edge accepts. A rejected one, such as a drain with a typo, changes nothing.
-func (v *visitor) wrapCommand(command http.HandlerFunc) http.HandlerFunc {
+func (v *visitorMonitor) wrapCommand(command http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") == "Bearer "+ownName {
 			command(w, r)
@@ -38,19 +39,19 @@ func (v *visitor) wrapCommand(command http.HandlerFunc) http.HandlerFunc {
 }
 
 // observeLogin notices a client that is about to take over the session of one of the fleet's devices.
-func (v *visitor) observeLogin(clientID, username string) {
+func (v *visitorMonitor) observeLogin(clientID, username string) {
 	if isDevice(clientID) && username != ownName {
 		v.changed(fmt.Sprintf("Your client has taken over the session of %s.", clientID))
 	}
 }
 
-func (v *visitor) changed(description string) {
+func (v *visitorMonitor) changed(description string) {
 	v.first.CompareAndSwap(nil, &description)
 	v.onChange()
 }
 
 // firstChange describes the visitor's first change, or returns "". It waits for running commands, whose effect may already be visible.
-func (v *visitor) firstChange() string {
+func (v *visitorMonitor) firstChange() string {
 	v.commands.Lock()
 	defer v.commands.Unlock()
 	if description := v.first.Load(); description != nil {
@@ -59,7 +60,7 @@ func (v *visitor) firstChange() string {
 	return ""
 }
 
-func (v *visitor) hasIntervened() bool { return v.firstChange() != "" }
+func (v *visitorMonitor) hasIntervened() bool { return v.firstChange() != "" }
 
 // statusRecorder remembers the status of a response.
 type statusRecorder struct {

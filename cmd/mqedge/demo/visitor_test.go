@@ -82,7 +82,7 @@ func testDrainAt(t *testing.T, cue string) {
 	must.Succeed(t, v.wait())
 	p := v.promises
 	v.wantOutput("/broker-1@demo/drain). The demo skips the remaining scenes", "✓ "+p.kill.text,
-		p.lone.text+": skipped", p.calm.text+": skipped", p.messages.text+": skipped", p.drain.text+": skipped")
+		p.lone.text+": skipped", p.noProblems.text+": skipped", p.messages.text+": skipped", p.drain.text+": skipped")
 }
 
 func TestLongADemoWithADurationServesUntilItsEndAfterAVisitorsChange(t *testing.T) {
@@ -104,8 +104,8 @@ func TestAVisitorsChangeDoesNotHideAnEarlierFailure(t *testing.T) {
 		// With the demo's own token, the disconnect looks like a fault of the reload.
 		must.Value(v.front.admin.Kick(t.Context(), deviceID(0)))(t)
 		testwait.Until(t, "the device reconnects", func() bool { return v.fleet.snapshot()[0].connections > 1 })
-		v.calls.began()
-		v.calls.ended(hooks.Result{Client: deviceID(0), Err: errors.New("planted")})
+		v.hookCalls.began()
+		v.hookCalls.ended(hooks.Result{Client: deviceID(0), Err: errors.New("planted")})
 	})
 	v.at("is killed, with", v.drainFirstNode)
 	v.at(playgroundCue, v.ctrlC)
@@ -116,7 +116,7 @@ func TestAVisitorsChangeDoesNotHideAnEarlierFailure(t *testing.T) {
 }
 
 func TestNothingIsJudgedWhileAVisitorsCommandRuns(t *testing.T) {
-	v := &visitor{onChange: func() {}}
+	v := &visitorMonitor{onChange: func() {}}
 	intervened := make(chan bool, 1)
 	command := v.wrapCommand(func(http.ResponseWriter, *http.Request) {
 		go func() { intervened <- v.hasIntervened() }()
