@@ -11,16 +11,16 @@ import (
 func addresses(s subject) []Finding {
 	var out []Finding
 	for _, b := range s.needs.binds {
-		if f, found := refused(b, s.host); found {
+		if f, found := bindFinding(b, s.host); found {
 			out = append(out, f)
 		}
-		if b.freebind && b.host.IsValid() && !b.host.IsUnspecified() && !s.host.has(b.host) {
+		if b.freebind && b.host.IsValid() && !b.host.IsUnspecified() && !s.host.hasAddress(b.host) {
 			out = append(out, Finding{
 				Severity: Note, What: fmt.Sprintf("%s: this host does not currently have the address %s", b.key, b.host),
 				Why: "This is normal on a standby host. With freebind, mqedge listens anyway, and serves clients as soon as the host has the address.",
 			})
 		}
-		ipv6Off, _ := s.host.number("net.ipv6.conf.all.disable_ipv6")
+		ipv6Off, _ := s.host.sysctlInt("net.ipv6.conf.all.disable_ipv6")
 		if ipv6Off == 1 && b.host == netip.IPv6Unspecified() && b.address[0] == '[' {
 			out = append(out, Finding{
 				Severity: Warning, What: fmt.Sprintf("%s: %s accepts only IPv4 clients, because IPv6 is disabled", b.key, b.address),
@@ -32,7 +32,7 @@ func addresses(s subject) []Finding {
 	for _, u := range s.needs.upstreams {
 		for i, text := range u.config.SourceAddresses {
 			a, err := netip.ParseAddr(text)
-			if err == nil && !s.host.has(a) {
+			if err == nil && !s.host.hasAddress(a) {
 				out = append(out, Finding{
 					Severity: Error, What: fmt.Sprintf("upstreams.%s.source_addresses[%d]: this host has no address %s", u.name, i, a),
 					Why: "mqedge will not start. Add the address to the host, or remove it from source_addresses.", Commands: []string{fmt.Sprintf("ip address add %s/%d dev eth0", a, a.BitLen())},
@@ -43,15 +43,15 @@ func addresses(s subject) []Finding {
 	return out
 }
 
-// refused returns a finding if the kernel refuses to listen on an address.
-func refused(b bind, h *Host) (Finding, bool) {
+// bindFinding returns a finding if the test bind of an address has failed, or may have succeeded only because doctor runs as root.
+func bindFinding(b bind, h *Host) (Finding, bool) {
 	err := h.Binds[b.address]
 	f := Finding{Severity: Error, What: fmt.Sprintf("%s: cannot listen on %s", b.key, b.address)}
 	switch {
 	case err == nil:
-		return privileged(b, h)
+		return privilegedPortNote(b, h)
 	case errors.Is(err, syscall.EADDRINUSE):
-		return taken(b, h), true
+		return portInUseFinding(b, h), true
 	case errors.Is(err, syscall.EACCES):
 		f.What += ", which is a privileged port"
 		f.Why = "Ports below net.ipv4.ip_unprivileged_port_start require root or CAP_NET_BIND_SERVICE. Give mqedge that capability, " +
@@ -73,10 +73,10 @@ func refused(b bind, h *Host) (Finding, bool) {
 	return f, true
 }
 
-// privileged tells root about ports that mqedge cannot use when it does not run as root.
-func privileged(b bind, h *Host) (Finding, bool) {
-	border, ok := h.number("net.ipv4.ip_unprivileged_port_start")
-	if !ok || b.port == 0 || b.port >= border || !h.Root {
+// privilegedPortNote tells root about ports that mqedge cannot use when it does not run as root.
+func privilegedPortNote(b bind, h *Host) (Finding, bool) {
+	firstUnprivileged, ok := h.sysctlInt("net.ipv4.ip_unprivileged_port_start")
+	if !ok || b.port == 0 || b.port >= firstUnprivileged || !h.Root {
 		return Finding{}, false
 	}
 	return Finding{
@@ -85,30 +85,34 @@ func privileged(b bind, h *Host) (Finding, bool) {
 	}, true
 }
 
-// taken returns a finding with the process that uses a port. A running mqedge is no mistake.
-func taken(b bind, h *Host) Finding {
+// portInUseFinding names the process that uses a port. A running mqedge is only a note, unless it is a service with another
+// configuration file.
+func portInUseFinding(b bind, h *Host) Finding {
 	f := Finding{
 		Severity: Error, What: fmt.Sprintf("%s: port %d is taken", b.key, b.port),
 		Commands: []string{fmt.Sprintf("ss -tanp 'sport = :%d'", b.port)},
 	}
-	holder, found := Socket{}, false
+	socket, found := Socket{}, false
 	for _, s := range h.Sockets {
-		if b.covers(s) && (!found || s.Listen && !holder.Listen) {
-			holder, found = s, true
+		if b.conflictsWith(s) && (!found || s.Listen && !socket.Listen) {
+			socket, found = s, true
 		}
 	}
-	p, known := h.process(holder.PID)
+	p, known := h.process(socket.PID)
+	otherService := h.Runner.Others[p.PID] // An mqedge service with another configuration file, or "".
 	switch {
 	case !found:
 		f.Why = "Another process is using the port. Find and stop that process, or choose another port."
-	case known && h.Runner.Unit != nil && h.Runner.Others[p.PID] != "":
-		f.Why = fmt.Sprintf("%s is in use by the service %s, which runs another file. Choose another port.", holder.Local, h.Runner.Others[p.PID])
+	case known && h.Runner.Unit != nil && otherService != "":
+		f.Why = fmt.Sprintf("%s is in use by the service %s, which runs another file. Choose another port.", socket.Local, otherService)
 	case known && p.Name == mqedgeName:
 		return Finding{Severity: Note, What: fmt.Sprintf("%s: mqedge is already running (pid %d) and uses port %d", b.key, p.PID, b.port)}
-	case !holder.Listen:
-		f.Why = fmt.Sprintf("The port is used by a connection from %s, which belongs to %s. It becomes free when that connection ends. Add the port to %s to keep outgoing connections from using it.", holder.Local, h.holder(holder), reservedKey)
+	case !socket.Listen:
+		f.Why = fmt.Sprintf("The port is used by a connection from %s, which belongs to %s. "+
+			"It becomes free when that connection ends. Add the port to %s to keep outgoing connections from using it.",
+			socket.Local, h.describeOwner(socket), reservedKey)
 	default:
-		f.Why = fmt.Sprintf("%s is in use by %s. Stop that process, or choose another port.", holder.Local, h.holder(holder))
+		f.Why = fmt.Sprintf("%s is in use by %s. Stop that process, or choose another port.", socket.Local, h.describeOwner(socket))
 	}
 	return f
 }

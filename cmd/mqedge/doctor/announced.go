@@ -13,44 +13,50 @@ import (
 	"github.com/mqedge/mqedge/discovery/announce"
 )
 
-// announcedPorts checks which programs listen at the announced endpoints: it may be another one than intended.
+// announcedPorts checks the endpoints in gossip.announce, which this host offers to the edges. It finds ports on which nothing listens,
+// ports on which the wrong program listens, and sockets that other hosts cannot reach.
 func announcedPorts(s subject) []Finding {
 	var out []Finding
-	unasked := Finding{Severity: Note, What: "programs other than EMQX listen on announced ports, and were not checked"}
-	nobody := Finding{Severity: Note, What: "nothing listens on some announced ports yet", Why: "These endpoints are announced once their health check succeeds."}
-	elsewhere := Finding{
+	unprobed := Finding{Severity: Note, What: "programs other than EMQX listen on announced ports, and were not checked"}
+	notListening := Finding{
+		Severity: Note, What: "nothing listens on some announced ports yet",
+		Why: "These endpoints are announced once their health check succeeds.",
+	}
+	notLocal := Finding{
 		Severity: Note, What: "some announced addresses are not this host's",
 		Why: `That is right behind NAT, or for nodes on other hosts. But if this host has a new address, or the file comes from another host, ` +
 			`the nodes here get no clients. Then correct each address and node name. A port alone, such as ":1883", is announced with this host's gossip address.`,
 	}
 	for i, e := range s.needs.announced {
 		if !e.isLocal(s.host) {
-			elsewhere.Details = append(elsewhere.Details, e.address+"  "+e.key)
+			notLocal.Details = append(notLocal.Details, e.address+"  "+e.key)
 			continue
 		}
 		ip := s.host.announcedAddress(s.config.Gossip, e)
-		holder, found := s.host.listener(e.port, ip)
-		err, asked := s.host.Endpoints[e.key]
+		socket, found := s.host.listeningSocket(e.port, ip)
+		probeErr, probed := s.host.Endpoints[e.key]
 		line := fmt.Sprintf("%-5d  %s", e.port, e.key)
 		switch {
-		case !found && asked && err != nil:
-			nobody.Details = append(nobody.Details, line)
 		case !found:
-		case !receives(ip, holder):
-			out = append(out, s.host.unreachable(e, holder))
-		case asked && answers(err):
-			if other, found := s.host.dashboard(s.config.Gossip.Announce[i].Check, ip); found && !sameServer(holder, other) {
-				f := s.host.wrongProgram(e, holder, fmt.Sprintf("the health check goes to %s, on port %d", s.host.holder(other), other.Local.Port()))
-				f.Severity = Warning // it may be a proxy in front of that one
+			if probed && probeErr != nil {
+				notListening.Details = append(notListening.Details, line)
+			}
+		case !receives(ip, socket):
+			out = append(out, s.host.unreachableFinding(e, socket))
+		case probed && isHealthy(probeErr):
+			if dashboard, found := s.host.dashboardSocket(s.config.Gossip.Announce[i].Check, ip); found && !sameServer(socket, dashboard) {
+				why := fmt.Sprintf("the health check goes to %s, on port %d", s.host.describeOwner(dashboard), dashboard.Local.Port())
+				f := s.host.wrongProgramFinding(e, socket, why)
+				f.Severity = Warning // The program on the announced port may be a proxy in front of the checked node.
 				out = append(out, f)
 			}
-		case asked:
-			out = append(out, s.host.wrongProgram(e, holder, survey.Cause(err)))
-		case !s.host.ofEMQX(holder):
-			unasked.Details = append(unasked.Details, fmt.Sprintf("%s: %s", line, s.host.holder(holder)))
+		case probed:
+			out = append(out, s.host.wrongProgramFinding(e, socket, survey.Cause(probeErr)))
+		case !s.host.ownedByEMQX(socket):
+			unprobed.Details = append(unprobed.Details, fmt.Sprintf("%s: %s", line, s.host.describeOwner(socket)))
 		}
 	}
-	for _, f := range []Finding{elsewhere, unasked, nobody} {
+	for _, f := range []Finding{notLocal, unprobed, notListening} {
 		if len(f.Details) > 0 {
 			out = append(out, f)
 		}
@@ -58,31 +64,30 @@ func announcedPorts(s subject) []Finding {
 	return out
 }
 
-// wrongProgram is the finding that the program with the port does not pass the check.
-func (h *Host) wrongProgram(e endpoint, holder Socket, why string) Finding {
+func (h *Host) wrongProgramFinding(e endpoint, socket Socket, why string) Finding {
 	return Finding{
-		Severity: Error, What: fmt.Sprintf("%s: %s uses port %d, and does not pass the health check", e.key, h.holder(holder), e.port),
+		Severity: Error, What: fmt.Sprintf("%s: %s uses port %d, and does not pass the health check", e.key, h.describeOwner(socket), e.port),
 		Why: fmt.Sprintf("It listens on %s: %s. If the endpoint should be another program, stop this one or choose another port for the endpoint. Otherwise correct the endpoint's check and send_proxy settings.",
-			holder.Local, why),
+			socket.Local, why),
 		Commands: []string{fmt.Sprintf("ss -tlnp 'sport = :%d'", e.port)},
 	}
 }
 
-// unreachable is the finding that an endpoint does not listen on the announced address.
-func (h *Host) unreachable(e endpoint, holder Socket) Finding {
+func (h *Host) unreachableFinding(e endpoint, socket Socket) Finding {
 	return Finding{
 		Severity: Error, What: fmt.Sprintf("%s: other hosts cannot reach port %d", e.key, e.port),
-		Why: fmt.Sprintf("%s listens only on %s, but another address of this host is announced. Configure it to listen on 0.0.0.0:%d.", h.holder(holder), holder.Local, e.port),
+		Why: fmt.Sprintf("%s listens only on %s, but another address of this host is announced. Configure it to listen on 0.0.0.0:%d.",
+			h.describeOwner(socket), socket.Local, e.port),
 	}
 }
 
-// answers reports whether an endpoint works, even if it is draining.
-func answers(err error) bool {
+// isHealthy reports whether the result of a probe shows that the endpoint works, even if it is draining.
+func isHealthy(err error) bool {
 	_, drains := errors.AsType[balancer.Draining](err)
 	return err == nil || drains
 }
 
-func (h *Host) ofEMQX(s Socket) bool {
+func (h *Host) ownedByEMQX(s Socket) bool {
 	p, known := h.process(s.PID)
 	return known && p.isEMQX()
 }
@@ -95,15 +100,16 @@ func sameServer(a, b Socket) bool {
 	return a.PID == b.PID || a.PID == 0 || b.PID == 0
 }
 
-// dashboard returns the socket that a check of type emqx connects to, which is not that of the endpoint.
-func (h *Host) dashboard(check configs.Active, ip netip.Addr) (Socket, bool) {
+// dashboardSocket returns the socket of EMQX's dashboard, which a check of type emqx probes instead of the endpoint's own port.
+func (h *Host) dashboardSocket(check configs.Active, ip netip.Addr) (Socket, bool) {
 	if check.Type != "emqx" {
 		return Socket{}, false
 	}
-	return h.listener(cmp.Or(check.Port, 18083), ip)
+	return h.listeningSocket(cmp.Or(check.Port, 18083), ip)
 }
 
-// announcedAddress returns the address that others use for an endpoint on this host. It is unspecified if it is not known yet.
+// announcedAddress returns the IP address that edges use for an endpoint on this host. It returns a wildcard, such as 0.0.0.0, if the
+// configuration does not determine the address.
 func (h *Host) announcedAddress(c *configs.Gossip, e endpoint) netip.Addr {
 	advertised, _, err := net.SplitHostPort(c.Advertise)
 	if err != nil {
@@ -111,11 +117,11 @@ func (h *Host) announcedAddress(c *configs.Gossip, e endpoint) netip.Addr {
 	}
 	announced, _, _ := net.SplitHostPort(e.address)
 	for _, host := range []string{announced, advertised} {
-		if ip, err := netip.ParseAddr(host); err == nil && h.has(ip) {
+		if ip, err := netip.ParseAddr(host); err == nil && h.hasAddress(ip) {
 			return ip.Unmap()
 		}
 	}
-	bind, _ := netip.ParseAddrPort(c.Bind) // it was checked
+	bind, _ := netip.ParseAddrPort(c.Bind) // Package configs has validated it.
 	return bind.Addr().Unmap()
 }
 
@@ -124,24 +130,24 @@ func receives(ip netip.Addr, s Socket) bool {
 	if ip.IsUnspecified() {
 		return !s.Local.Addr().IsLoopback()
 	}
-	return collide(ip, s.Local.Addr())
+	return bindsConflict(ip, s.Local.Addr())
 }
 
-// listener returns the socket that listens on a port, preferably one that receives connections to the announced address.
-func (h *Host) listener(port int, ip netip.Addr) (holder Socket, found bool) {
+// listeningSocket returns the socket that listens on a port, preferably one that receives connections to the announced address.
+func (h *Host) listeningSocket(port int, ip netip.Addr) (best Socket, found bool) {
 	for _, s := range h.Sockets {
-		if s.Listen && int(s.Local.Port()) == port && (!found || receives(ip, s) && !receives(ip, holder)) {
-			holder, found = s, true
+		if s.Listen && int(s.Local.Port()) == port && (!found || receives(ip, s) && !receives(ip, best)) {
+			best, found = s, true
 		}
 	}
-	return holder, found
+	return best, found
 }
 
 // checkAddress returns the address at which this host checks an endpoint that it announces.
 func (h *Host) checkAddress(c *configs.Gossip, e endpoint, check configs.Active) string {
 	ip := h.announcedAddress(c, e)
-	if holder, found := h.listener(e.port, ip); found && ip.IsUnspecified() {
-		ip = holder.Local.Addr()
+	if socket, found := h.listeningSocket(e.port, ip); found && ip.IsUnspecified() {
+		ip = socket.Local.Addr()
 	}
 	if ip.IsUnspecified() {
 		ip = netip.AddrFrom4([4]byte{127, 0, 0, 1})

@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-const maxAsked = 32 // concurrent probes
+const maxConcurrentProbes = 32
 
 // Ask probes every endpoint in the same way as mqedge, and stores the results in h. For MQTT it connects like a client, which also detects
 // whether only one side uses PROXY protocol.
@@ -22,70 +22,70 @@ func Ask(ctx context.Context, h *Host, o Options) {
 	h.Services = make(map[string]Service)
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	turn := make(chan struct{}, maxAsked)
-	inTurn := func(f func(context.Context)) {
+	semaphore := make(chan struct{}, maxConcurrentProbes)
+	goLimited := func(f func(context.Context)) {
 		wg.Go(func() {
-			turn <- struct{}{}
-			defer func() { <-turn }()
+			semaphore <- struct{}{}
+			defer func() { <-semaphore }()
 			ctx, cancel := context.WithTimeout(ctx, survey.AskTimeout)
 			defer cancel()
 			f(ctx)
 		})
 	}
-	ask := func(key, address string, prober balancer.Prober) {
-		inTurn(func(ctx context.Context) {
+	startProbe := func(key, address string, prober balancer.Prober) {
+		goLimited(func(ctx context.Context) {
 			err := prober.Probe(ctx, address)
 			mu.Lock()
 			defer mu.Unlock()
 			h.Endpoints[key] = err
 		})
 	}
-	name := survey.NewClientID()
-	n := newNeeds(o.Config)
-	var calls map[string]forwarded.Calls
+	baseClientID := survey.NewClientID()
+	configured := newNeeds(o.Config)
+	var calls map[string]forwarded.Calls // The headers and path prefix for gRPC probes, by upstream.
 	if o.Config != nil {
 		calls = o.Config.OwnCalls()
 	}
-	for _, u := range n.upstreams {
+	for _, u := range configured.upstreams {
 		// Upstreams may share endpoints, and EMQX disconnects a client when another one connects with its id.
-		clientID := name + "-" + u.name
+		clientID := baseClientID + "-" + u.name
 		d, err := survey.NewDialer(u.name, u.config)
 		d.Authority, d.Calls = u.config.Authority, calls[u.name]
 		prober := newProber(u, d, clientID)
 		if err != nil {
-			prober = failing{err}
+			prober = failingProber{err}
 		}
 		if c := u.config.Kubernetes; c != nil {
-			inTurn(func(ctx context.Context) {
-				service := askService(ctx, c)
+			goLimited(func(ctx context.Context) {
+				service := queryService(ctx, c)
 				mu.Lock()
 				defer mu.Unlock()
 				h.Services[u.name] = service
 			})
 		}
 		for i, e := range u.endpoints {
-			ask(e.key, e.address, prober)
+			startProbe(e.key, e.address, prober)
 			if check := activeCheck(u, u.config.Endpoints[i], d, clientID+"-check"); check != nil && err == nil {
-				ask(e.checkKey(), e.address, check)
+				startProbe(e.checkKey(), e.address, check)
 			}
 		}
 	}
-	for i, e := range n.announced {
+	for i, e := range configured.announced {
 		if !e.isLocal(h) {
-			continue // it is checked by its own agent
+			continue // The agent on the endpoint's host checks it.
 		}
 		a := o.Config.Gossip.Announce[i]
-		if prober := announcedProber(a, fmt.Sprintf("%s-announced-%d", name, i)); prober != nil {
-			ask(e.key, h.checkAddress(o.Config.Gossip, e, a.Check), prober)
+		if prober := announcedProber(a, fmt.Sprintf("%s-announced-%d", baseClientID, i)); prober != nil {
+			startProbe(e.key, h.checkAddress(o.Config.Gossip, e, a.Check), prober)
 		}
 	}
 	wg.Wait()
 }
 
-// failing is a prober that could not be created.
-type failing struct{ error }
+// failingProber replaces a prober that could not be created.
+type failingProber struct{ error }
 
-func (f failing) Probe(context.Context, string) error { return f.error }
+func (f failingProber) Probe(context.Context, string) error { return f.error }
 
 // newProber returns the prober for the endpoints of an upstream.
 func newProber(u upstream, d dial.Dialer, clientID string) balancer.Prober {

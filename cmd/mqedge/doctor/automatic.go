@@ -14,40 +14,41 @@ import (
 	"github.com/mqedge/mqedge/internal/shellword"
 )
 
-// automaticFile is the file of a certificate that an authority issues.
-type automaticFile struct{ key, host, path string }
+// acmeFile is the file of a certificate that mqedge obtains through ACME.
+type acmeFile struct{ key, host, path string }
 
-func automaticFiles(c *configs.Config) (files []automaticFile) {
+func acmeFiles(c *configs.Config) (files []acmeFile) {
 	if c == nil {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Listeners)) {
 		if t := c.Listeners[name].TLS; t != nil && t.ACME != nil {
 			o := acme.Options{Names: t.ACME.Names, Directory: t.ACME.Directory, KeyType: acme.KeyType(t.ACME.KeyType), StateDir: t.ACME.StateDir}
-			files = append(files, automaticFile{"listeners." + name + ".tls.acme", o.Names[0], o.File()})
+			files = append(files, acmeFile{key: "listeners." + name + ".tls.acme", host: o.Names[0], path: o.File()})
 		}
 	}
 	return files
 }
 
-func hasAutomatic(s subject) bool { return len(automaticFiles(s.config)) > 0 }
+func usesACME(s subject) bool { return len(acmeFiles(s.config)) > 0 }
 
-// readAutomatic reads what is known of those certificates. It asks no authority.
-func (h *Host) readAutomatic(c *configs.Config) {
-	for _, a := range automaticFiles(c) {
+// readACMEFiles reads the stored ACME certificates, and tests whether their directories are writable. It does not contact the CA.
+func (h *Host) readACMEFiles(c *configs.Config) {
+	for _, a := range acmeFiles(c) {
+		// mqedge creates a missing directory, so the nearest existing parent must be writable.
 		dir := filepath.Dir(a.path)
 		for _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != dir; _, err = os.Stat(dir) {
-			dir = filepath.Dir(dir) // mqedge makes the folder in the first one that exists
+			dir = filepath.Dir(dir)
 		}
-		h.Folders[a.path] = readFolder(filepath.Join(dir, filepath.Base(a.path)))
-		h.readChain(a.path, false)
+		h.Folders[a.path] = inspectDirectoryOf(filepath.Join(dir, filepath.Base(a.path)))
+		h.readChain(a.path, forClients)
 	}
 }
 
-// automatic checks certificates that an authority issues.
-func automatic(s subject) []Finding {
+// acmeCertificates finds ACME certificates that cannot be stored, are missing, or were not renewed in time.
+func acmeCertificates(s subject) []Finding {
 	var out []Finding
-	for _, a := range automaticFiles(s.config) {
+	for _, a := range acmeFiles(s.config) {
 		dir := filepath.Dir(a.path)
 		if err := s.host.Folders[a.path].Err; err != nil {
 			out = append(out, Finding{
@@ -63,7 +64,7 @@ func automatic(s subject) []Finding {
 				Why: "mqedge orders the certificate when it starts. Until it is issued, clients cannot connect with TLS. If that takes longer than a minute, mqedge status shows the reason.", Commands: []string{"mqedge status"},
 			})
 		}
-		for _, finding := range expiring(a.key, f, s.host.Now) {
+		for _, finding := range expiryFindings(a.key, f, s.host.Now) {
 			finding.Why, finding.Commands = "mqedge has not renewed the certificate. If it is running, mqedge status shows the reason.", []string{"mqedge status"}
 			out = append(out, finding)
 		}

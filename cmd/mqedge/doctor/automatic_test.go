@@ -30,7 +30,7 @@ func TestAnAutomaticCertificateThatWasNotRenewedIsFound(t *testing.T) {
 	authority := testcert.NewCA(t)
 	for left, want := range map[time.Duration]Severity{24 * time.Hour: "", 5 * time.Minute: Warning, -time.Hour: Error} {
 		cert, _ := testcert.PEM(t, authority, ca.Leaf{DNSNames: []string{"mqtt.example.com"}, NotAfter: time.Now().Add(left)})
-		if err := os.WriteFile(automaticFiles(config)[0].path, cert, 0o600); err != nil {
+		if err := os.WriteFile(acmeFiles(config)[0].path, cert, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		found := look()
@@ -38,7 +38,7 @@ func TestAnAutomaticCertificateThatWasNotRenewedIsFound(t *testing.T) {
 			t.Errorf("%v before it expires: %+v", left, found)
 		}
 	}
-	config.Listeners["mqtts"].TLS.ACME.StateDir = filepath.Join(automaticFiles(config)[0].path, "acme") // below a file
+	config.Listeners["mqtts"].TLS.ACME.StateDir = filepath.Join(acmeFiles(config)[0].path, "acme") // below a file
 	if found := look(); len(found) != 1 || found[0].Severity != Error || !strings.Contains(found[0].What, "acme cannot be written") {
 		t.Errorf("a folder that cannot be written: %+v", found)
 	}

@@ -19,14 +19,15 @@ func (h *Host) tryBinds(n needs) {
 	}
 }
 
-// tryBesideIPv6 finds out whether a program that listens on [::] also uses the port of a container for IPv4.
-func (h *Host) tryBesideIPv6() {
-	for _, c := range h.surveyed() {
+// tryContainerIPv4Binds binds a container's IPv4 port if another program listens on [::] with that port. The result shows whether that
+// socket is dual-stack, and so blocks the container, or IPv6-only.
+func (h *Host) tryContainerIPv4Binds() {
+	for _, c := range h.hostPortContainers() {
 		for _, p := range c.Ports {
-			beside := func(s Socket) bool {
+			isOtherIPv6Listener := func(s Socket) bool {
 				return s.Listen && s.Container != c.Name && s.Local == netip.AddrPortFrom(netip.IPv6Unspecified(), p.At.Port())
 			}
-			if p.At.Addr().Is4() && slices.ContainsFunc(h.Sockets, beside) {
+			if p.At.Addr().Is4() && slices.ContainsFunc(h.Sockets, isOtherIPv6Listener) {
 				h.Binds[p.At.String()] = tryBind(newBind("", p.At.String()))
 			}
 		}
@@ -40,13 +41,13 @@ func tryBind(b bind) error {
 	}
 	fd, err := syscall.Socket(family, syscall.SOCK_STREAM, 0)
 	if errors.Is(err, syscall.EAFNOSUPPORT) && b.host.IsUnspecified() && b.address[0] == ':' {
-		return tryBind(newBind(b.key, "0.0.0.0"+b.address)) // an empty host stands for the available families
+		return tryBind(newBind(b.key, "0.0.0.0"+b.address)) // Without IPv6, ":port" means IPv4 only.
 	}
 	if err != nil {
 		return err
 	}
 	defer syscall.Close(fd)
-	if err := syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil { // as mqedge itself
+	if err := syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil { // mqedge's listeners set it too.
 		return err
 	}
 	if b.freebind {
@@ -55,11 +56,11 @@ func tryBind(b bind) error {
 		}
 	}
 	if family == syscall.AF_INET6 {
-		only := 1
+		v6Only := 1
 		if b.host.IsUnspecified() {
-			only = 0
+			v6Only = 0
 		}
-		if err := syscall.SetsockoptInt(fd, syscall.IPPROTO_IPV6, syscall.IPV6_V6ONLY, only); err != nil {
+		if err := syscall.SetsockoptInt(fd, syscall.IPPROTO_IPV6, syscall.IPV6_V6ONLY, v6Only); err != nil {
 			return err
 		}
 	}

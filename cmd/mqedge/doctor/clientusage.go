@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// readClientUsages reads whether the certificates of the upstreams are meant for clients.
+// readClientUsages reads whether the upstreams' client certificates allow the extended key usage clientAuth.
 func (h *Host) readClientUsages(c *configs.Config) {
 	for _, u := range c.Upstreams {
 		if u.TLS == nil {
@@ -24,7 +24,8 @@ func (h *Host) readClientUsages(c *configs.Config) {
 	}
 }
 
-// clientUsages names the key of the upstream, because a listener may rightly use the same file.
+// clientUsages warns of client certificates that lack clientAuth. It reports by upstream and not by file, because a listener may rightly
+// use the same file.
 func clientUsages(c *configs.Config, h *Host) (out []Finding) {
 	if c == nil {
 		return nil

@@ -34,7 +34,7 @@ func TestAPortOfAContainerThatAnotherProgramHasIsNamedWithTheProgramAndTheRemedy
 	abandoned.Labelled = false
 	byDefault := port("0.0.0.0:8883", "EMQX_LISTENERS__SSL__DEFAULT__BIND")
 	byDefault.Default = true
-	cluster := onHost("emqx2", port("0.0.0.0:4371", nodeName), port("0.0.0.0:5369", rpcDiscovery))
+	cluster := onHost("emqx2", port("0.0.0.0:4371", nodeNameVar), port("0.0.0.0:5369", rpcDiscoveryVar))
 	cluster.Node = "emqx1@10.0.0.5"
 	connection := Socket{Local: netip.MustParseAddrPort("10.0.0.5:21871"), PID: 812}
 	for name, c := range map[string]struct {
@@ -88,7 +88,7 @@ func TestThePortInTheRemedyIsFreeAndNotForOutgoingConnectionsWhereThatIsPossible
 	for between, want := range map[string]int{"32768 60999": 61001, "1024 65535": 33001} {
 		_, h := withContainers(engine(needs))
 		h.Sysctls[rangeKey] = between
-		if got := h.free(needs.Ports[0], make(map[int]bool)); got != want {
+		if got := h.nextFreePort(needs.Ports[0], make(map[int]bool)); got != want {
 			t.Errorf("%s: %d, want %d", between, got, want)
 		}
 	}
@@ -121,7 +121,7 @@ func TestContainersThatNeedTheSamePortAreNamed(t *testing.T) {
 func TestEachContainerIsGivenOtherPortsThanTheNext(t *testing.T) {
 	var all []docker.Surveyed
 	for _, name := range []string{"a", "b"} {
-		c := restarts(onHost(name, port("0.0.0.0:21871", tcpBind), port("0.0.0.0:4371", nodeName), port("0.0.0.0:5371", nodeName)))
+		c := restarts(onHost(name, port("0.0.0.0:21871", tcpBind), port("0.0.0.0:4371", nodeNameVar), port("0.0.0.0:5371", nodeNameVar)))
 		c.Node = "emqx1@127.0.0.1"
 		all = append(all, c)
 	}

@@ -13,35 +13,35 @@ import (
 
 const engineTimeout = 10 * time.Second
 
-// Engine is the state of a container engine.
+// Engine is the state of the Docker Engine.
 type Engine struct {
 	docker.Survey
-	Err error // why it could not be read
+	Err error // Why the state could not be read.
 }
 
-// inspectEngine reads the state of the Engine in gossip.docker. Without this section, endpoints may still be in containers: if some are on
-// this host, the default Engine is tried.
+// inspectEngine reads the state of the Docker Engine that gossip.docker names. Without gossip.docker, it tries the default Engine if any
+// endpoint is on this host, because that endpoint may run in a container.
 func (h *Host) inspectEngine(ctx context.Context, c *configs.Config, n needs) {
-	local := n.local(h)
+	localEndpoints := n.localEndpoints(h)
 	section := configs.DefaultDocker()
 	configured := c != nil && c.Gossip != nil && c.Gossip.Docker != nil
 	if configured {
 		section = *c.Gossip.Docker
-	} else if len(local) == 0 {
+	} else if len(localEndpoints) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
 	survey, err := docker.Inspect(ctx, docker.Options{Socket: section.Socket})
-	if err != nil && !configured { // Most such hosts have no Docker, or not for this user.
+	if err != nil && !configured { // Most likely the host has no Docker, or this user has no access to it.
 		h.EngineTimedOut = errors.Is(err, context.DeadlineExceeded)
 		return
 	}
-	if !configured && len(n.announced) == 0 { // other containers are irrelevant
-		survey.Containers = slices.DeleteFunc(survey.Containers, func(c docker.Surveyed) bool { return !needsOneOf(c, local) })
+	if !configured && len(n.announced) == 0 { // Only the containers behind the endpoints matter.
+		survey.Containers = slices.DeleteFunc(survey.Containers, func(c docker.Surveyed) bool { return !needsOneOf(c, localEndpoints) })
 	}
 	for i, c := range survey.Containers {
-		if !configured { // their labels are not used
+		if !configured { // Without gossip.docker, mqedge ignores labels, so drop what was read from them.
 			survey.Containers[i].Container = docker.Container{ID: c.ID, Name: c.Name, OnHost: c.OnHost}
 		}
 	}
@@ -55,7 +55,8 @@ func needsOneOf(c docker.Surveyed, endpoints []endpoint) bool {
 	})
 }
 
-// containers checks the containers with labels.
+// containers checks whether the containers with mqedge labels can be announced to the edges. It runs only if Engine or
+// EngineTimedOut is set.
 func containers(s subject) []Finding {
 	if s.host.EngineTimedOut {
 		return []Finding{{
@@ -69,18 +70,21 @@ func containers(s subject) []Finding {
 			Why: fmt.Sprintf("gossip.docker.socket: %v.", err),
 		}}
 	}
-	f := Finding{Severity: Warning, What: "some containers have mqedge labels, but cannot be announced", Why: "To change a label, recreate the container."}
-	meaningless := Finding{Severity: Note, What: "some containers have mqedge labels that have no effect"}
+	unannounceable := Finding{
+		Severity: Warning, What: "some containers have mqedge labels, but cannot be announced",
+		Why: "To change a label, recreate the container.",
+	}
+	ineffective := Finding{Severity: Note, What: "some containers have mqedge labels that have no effect"}
 	for _, c := range s.host.Engine.Containers {
 		if c.Wrong {
-			f.Details = append(f.Details, c.Name+": "+c.Reason)
+			unannounceable.Details = append(unannounceable.Details, c.Name+": "+c.Reason)
 		}
 		for _, w := range c.Warnings {
-			meaningless.Details = append(meaningless.Details, c.Name+": "+w)
+			ineffective.Details = append(ineffective.Details, c.Name+": "+w)
 		}
 	}
 	var out []Finding
-	for _, f := range []Finding{f, meaningless, rootlessHostNetwork(s.host.Engine.Survey)} {
+	for _, f := range []Finding{unannounceable, ineffective, rootlessHostNetwork(s.host.Engine.Survey)} {
 		if len(f.Details) > 0 {
 			out = append(out, f)
 		}
@@ -88,7 +92,7 @@ func containers(s subject) []Finding {
 	return out
 }
 
-// rootlessHostNetwork finds containers that use the host network of a rootless Engine, which is not that of the host.
+// rootlessHostNetwork finds containers with --network host on a rootless Engine. They get the Engine's own network instead of the host's.
 func rootlessHostNetwork(e docker.Survey) Finding {
 	f := Finding{
 		Severity: Error, What: "the Docker Engine is rootless, and --network host is not this host's network",
@@ -103,23 +107,25 @@ func rootlessHostNetwork(e docker.Survey) Finding {
 	return f
 }
 
-// surveyed returns the containers that need ports of this host. A container without labels that does not run needs none.
-func (h *Host) surveyed() []docker.Surveyed {
+// hostPortContainers returns the containers that may need ports of this host.
+func (h *Host) hostPortContainers() []docker.Surveyed {
 	if h.Engine == nil {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(h.Engine.Containers), func(c docker.Surveyed) bool {
-		return h.Engine.IsolatedHostNetwork && c.OnHost || !c.Labelled && !c.Running
+		inRootlessNetwork := h.Engine.IsolatedHostNetwork && c.OnHost
+		isStoppedAndUnlabelled := !c.Labelled && !c.Running
+		return inRootlessNetwork || isStoppedAndUnlabelled
 	})
 }
 
-// containerServers returns the ports of this host that containers certainly need.
-func (h *Host) containerServers() []server {
-	var out []server
-	for _, c := range h.surveyed() {
+// containerPorts returns the ports of this host that containers need. It skips default ports, which are only a guess.
+func (h *Host) containerPorts() []serverPort {
+	var out []serverPort
+	for _, c := range h.hostPortContainers() {
 		for _, p := range c.Ports {
 			if !p.Default {
-				out = append(out, server{int(p.At.Port()), "container " + c.Name, true})
+				out = append(out, serverPort{port: int(p.At.Port()), owner: "container " + c.Name, observed: true})
 			}
 		}
 	}

@@ -19,8 +19,8 @@ func NeedsRunningEdge(c *configs.Config) bool {
 	return LearnsOfHooks(c) || slices.ContainsFunc(slices.Collect(maps.Values(c.Upstreams)), (*configs.Upstream).UsesRegistry)
 }
 
-// CheckDelivery runs the delivery check once for each upstream of MQTT clients with several endpoints, and stores the results in h. It uses the
-// endpoints of the file that [Ask] has found working, and those that a running edge has discovered, by upstream.
+// CheckDelivery sends test messages between the nodes of each MQTT upstream with several endpoints, and stores the results in h. It uses
+// the endpoints of the file that [Ask] has found working, and those that a running edge has discovered, by upstream.
 func CheckDelivery(ctx context.Context, h *Host, c *configs.Config, discovered map[string][]balancer.Endpoint) {
 	ctx, cancel := context.WithTimeout(ctx, survey.DeliveryTimeout)
 	defer cancel()
@@ -31,8 +31,9 @@ func CheckDelivery(ctx context.Context, h *Host, c *configs.Config, discovered m
 	for _, u := range newNeeds(c).upstreams {
 		endpoints := slices.Clone(discovered[u.name])
 		for i, e := range u.endpoints {
-			if own := u.config.Endpoints[i]; h.Endpoints[e.key] == nil {
-				endpoints = append(endpoints, balancer.Endpoint{Addr: own.Address, Name: own.Name, Node: own.Node})
+			probeErr := h.Endpoints[e.key]
+			if listed := u.config.Endpoints[i]; probeErr == nil {
+				endpoints = append(endpoints, balancer.Endpoint{Addr: listed.Address, Name: listed.Name, Node: listed.Node})
 			}
 		}
 		dialer, err := survey.NewDialer(u.name, u.config)

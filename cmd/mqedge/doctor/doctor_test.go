@@ -85,7 +85,7 @@ func TestEMQXNodesMayUseOnePortAtDifferentAddresses(t *testing.T) {
 				h.Sockets = append(h.Sockets, Socket{Local: netip.MustParseAddrPort(ip + port), Listen: true, PID: pid})
 			}
 		}
-		if got := h.collisions(h.Processes); len(got) != want {
+		if got := h.networkConflicts(h.Processes); len(got) != want {
 			t.Errorf("with the second node at %s, want %d findings: %+v", second, want, got)
 		}
 	}

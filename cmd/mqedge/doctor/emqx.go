@@ -35,15 +35,15 @@ func emqx(s subject) []Finding {
 
 // emqxPorts finds EMQX nodes that share a network, such as containers with --network host, and need the same ports.
 func emqxPorts(s subject) []Finding {
-	together := make(map[string][]Process)
+	byNetwork := make(map[string][]Process)
 	for _, p := range s.host.Processes {
 		if p.isEMQX() {
-			together[p.Network] = append(together[p.Network], p)
+			byNetwork[p.Network] = append(byNetwork[p.Network], p)
 		}
 	}
 	var out []Finding
-	for _, network := range slices.Sorted(maps.Keys(together)) {
-		nodes := together[network]
+	for _, network := range slices.Sorted(maps.Keys(byNetwork)) {
+		nodes := byNetwork[network]
 		switch {
 		case len(nodes) < 2:
 		case network == "":
@@ -52,29 +52,29 @@ func emqxPorts(s subject) []Finding {
 				Why: "Run doctor as root.", Commands: []string{"sudo mqedge doctor"},
 			})
 		default:
-			out = append(out, s.host.collisions(nodes)...)
+			out = append(out, s.host.networkConflicts(nodes)...)
 		}
 	}
 	return out
 }
 
-// collisions compares the nodes of one network.
-func (h *Host) collisions(nodes []Process) []Finding {
+// networkConflicts finds conflicts between nodes that share a network namespace.
+func (h *Host) networkConflicts(nodes []Process) []Finding {
 	var out []Finding
-	manual := make(map[int][]Process)
+	byManualRPCPort := make(map[int][]Process)
 	for i, a := range nodes {
 		for _, b := range nodes[i+1:] {
-			out = append(out, h.pair(a, b)...)
+			out = append(out, h.pairConflicts(a, b)...)
 		}
 		if a.Env.RPCDiscovery() == "manual" {
 			port := a.Env.ManualRPCPort()
-			manual[port] = append(manual[port], a)
+			byManualRPCPort[port] = append(byManualRPCPort[port], a)
 		}
 	}
-	for _, port := range slices.Sorted(maps.Keys(manual)) {
+	for _, port := range slices.Sorted(maps.Keys(byManualRPCPort)) {
 		var colliding []string
-		for _, a := range manual[port] {
-			if slices.ContainsFunc(manual[port], func(b Process) bool { return a.PID != b.PID && !h.apart(a, b, port) }) {
+		for _, a := range byManualRPCPort[port] {
+			if slices.ContainsFunc(byManualRPCPort[port], func(b Process) bool { return a.PID != b.PID && !h.onDifferentIPs(a, b, port) }) {
 				colliding = append(colliding, a.String())
 			}
 		}
@@ -89,7 +89,7 @@ func (h *Host) collisions(nodes []Process) []Finding {
 			Commands: []string{"docker run -e EMQX_RPC__PORT_DISCOVERY=stateless …"},
 		})
 	}
-	if len(manual) > 1 {
+	if len(byManualRPCPort) > 1 {
 		out = append(out, Finding{
 			Severity: Note, What: "EMQX nodes on one network are manually configured with different RPC ports",
 			Why: "This does not work within one cluster, because each node expects the others on its own RPC port. Set EMQX_RPC__PORT_DISCOVERY=stateless on all of them.",
@@ -98,8 +98,8 @@ func (h *Host) collisions(nodes []Process) []Finding {
 	return out
 }
 
-// pair compares two nodes.
-func (h *Host) pair(a, b Process) []Finding {
+// pairConflicts finds names and ports that two nodes have in common.
+func (h *Host) pairConflicts(a, b Process) []Finding {
 	var out []Finding
 	first, second := a.node(), b.node()
 	switch {
@@ -108,20 +108,20 @@ func (h *Host) pair(a, b Process) []Finding {
 		out = append(out, Finding{
 			Severity: Error, What: fmt.Sprintf("two EMQX nodes on one network have the name %s (pids %d and %d)", first, a.PID, b.PID),
 			Why:      "They need the same ports, and only one of them can join a cluster. Give each name a different number.",
-			Commands: []string{"docker run -e EMQX_NODE_NAME=" + shellword.Quote(numbered(first)) + " …"},
+			Commands: []string{"docker run -e EMQX_NODE_NAME=" + shellword.Quote(withNextNumber(first)) + " …"},
 		})
-	case emqxenv.NodeNumber(first) == emqxenv.NodeNumber(second) && !h.apart(a, b, emqxenv.ClusterPort+emqxenv.NodeNumber(first)):
+	case emqxenv.NodeNumber(first) == emqxenv.NodeNumber(second) && !h.onDifferentIPs(a, b, emqxenv.ClusterPort+emqxenv.NodeNumber(first)):
 		n := emqxenv.NodeNumber(first)
 		out = append(out, Finding{
 			Severity: Error, What: fmt.Sprintf("%s and %s both use the cluster port %d", a, b, emqxenv.ClusterPort+n),
 			Why:      fmt.Sprintf("The cluster port is %d plus the number before the @ in the node's name, and the RPC port is %d plus that number. Give the nodes different numbers.", emqxenv.ClusterPort, emqxenv.RPCPort),
-			Commands: []string{"docker run -e EMQX_NODE_NAME=" + shellword.Quote(numbered(second)) + " …"},
+			Commands: []string{"docker run -e EMQX_NODE_NAME=" + shellword.Quote(withNextNumber(second)) + " …"},
 		})
 	}
 	theirs := b.Env.ConfiguredPorts()
 	ours := a.Env.ConfiguredPorts()
 	for _, port := range slices.Sorted(maps.Keys(ours)) {
-		if l, both := theirs[port]; both && !h.apart(a, b, port) {
+		if l, both := theirs[port]; both && !h.onDifferentIPs(a, b, port) {
 			out = append(out, Finding{
 				Severity: Error, What: fmt.Sprintf("%s and %s both listen on port %d", a, b, port),
 				Why: "Nodes that share a network need different ports.", Commands: []string{fmt.Sprintf("docker run -e %s=%d …", shellword.Quote(l.From), port+1)},
@@ -131,8 +131,8 @@ func (h *Host) pair(a, b Process) []Finding {
 	return out
 }
 
-// apart reports whether two nodes are known to use a port at different addresses.
-func (h *Host) apart(a, b Process, port int) bool {
+// onDifferentIPs reports whether two nodes are known to use a port at different addresses.
+func (h *Host) onDifferentIPs(a, b Process, port int) bool {
 	first, second := h.boundTo(a, port), h.boundTo(b, port)
 	return first.IsValid() && second.IsValid() && first != second
 }
@@ -147,8 +147,8 @@ func (h *Host) boundTo(p Process, port int) netip.Addr {
 	return p.Env.ConfiguredPorts()[port].IP
 }
 
-// numbered returns the name of a node with the next number.
-func numbered(node string) string { return withNumber(node, emqxenv.NodeNumber(node)+1) }
+// withNextNumber turns emqx1@host into emqx2@host.
+func withNextNumber(node string) string { return withNumber(node, emqxenv.NodeNumber(node)+1) }
 
 func withNumber(node string, number int) string {
 	name, host, _ := strings.Cut(node, "@")

@@ -13,7 +13,7 @@ const emqxFiles = 524288
 func emqxOpenFiles(s subject) []Finding {
 	var inContainers, onHost []string
 	for _, p := range s.host.Processes {
-		isLow := p.MaxFiles != 0 && p.MaxFiles < fewFiles
+		isLow := p.MaxFiles != 0 && p.MaxFiles < lowFileLimit
 		if !p.isEMQX() || !isLow {
 			continue
 		}

@@ -11,27 +11,27 @@ import (
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-// endpoints evaluates the answers of the endpoints.
+// endpoints reports the endpoints whose probe has failed.
 func endpoints(s subject) []Finding {
 	var out []Finding
 	for _, u := range s.needs.upstreams {
-		var failed, disagree, drain []string
+		var failed, mismatching, draining []string
 		var reason *probe.ProxyMismatch
 		for _, e := range u.endpoints {
 			err := s.host.Endpoints[e.key]
 			if err == nil {
 				continue
 			}
-			mismatch, disagrees := errors.AsType[*probe.ProxyMismatch](err)
+			mismatch, isMismatch := errors.AsType[*probe.ProxyMismatch](err)
 			_, drains := errors.AsType[balancer.Draining](err)
 			switch {
-			case disagrees:
-				disagree = append(disagree, e.address)
+			case isMismatch:
+				mismatching = append(mismatching, e.address)
 				reason = mismatch
 			case drains:
-				drain = append(drain, fmt.Sprintf("%s  %v", e.address, err))
+				draining = append(draining, fmt.Sprintf("%s  %v", e.address, err))
 			default:
-				failed = append(failed, fmt.Sprintf("%s  %s%s", e.address, survey.Cause(err), s.host.instead(e)))
+				failed = append(failed, fmt.Sprintf("%s  %s%s", e.address, survey.Cause(err), s.host.otherProgramSuffix(e)))
 			}
 		}
 		if failed != nil {
@@ -42,25 +42,27 @@ func endpoints(s subject) []Finding {
 			if len(failed) == len(u.endpoints) {
 				f.Severity = Error
 				f.What = fmt.Sprintf("upstream %s: none of its endpoints can be used", u.name)
-				f.Why = u.withoutEndpoints()
+				f.Why = u.outageEffect()
 			}
 			out = append(out, f)
 		}
 		out = append(out, failingChecks(u, s.host)...)
-		if disagree != nil {
-			out = append(out, mismatched(u, disagree, reason))
+		if mismatching != nil {
+			out = append(out, proxyMismatchFinding(u, mismatching, reason))
 		}
-		if drain != nil {
+		if draining != nil {
 			out = append(out, Finding{
-				Severity: Note, What: fmt.Sprintf("upstream %s: %d of %s reported that no new clients should be sent", u.name, len(drain), numtext.Count(len(u.endpoints), "endpoint")), Details: drain,
+				Severity: Note, What: fmt.Sprintf("upstream %s: %d of %s reported that no new clients should be sent",
+					u.name, len(draining), numtext.Count(len(u.endpoints), "endpoint")),
+				Details: draining,
 			})
 		}
 	}
 	return out
 }
 
-// withoutEndpoints says what happens if no endpoint can be used.
-func (u upstream) withoutEndpoints() string {
+// outageEffect says what happens if no endpoint can be used.
+func (u upstream) outageEffect() string {
 	switch {
 	case slices.Contains(u.protocols, "grpc"):
 		return "No hook call or other gRPC call would reach a server."
@@ -70,21 +72,20 @@ func (u upstream) withoutEndpoints() string {
 	return "Every client would be refused."
 }
 
-// instead names the program that uses the port of an endpoint on this host, if it is not EMQX.
-func (h *Host) instead(e endpoint) string {
+// otherProgramSuffix returns "; PROGRAM listens there" if a program other than EMQX has the port of an endpoint on this host, or else "".
+func (h *Host) otherProgramSuffix(e endpoint) string {
 	if !e.isLocal(h) {
 		return ""
 	}
 	ip := e.addresses(h)[0]
-	holder, found := h.listener(e.port, ip)
-	if !found || !receives(ip, holder) || h.ofEMQX(holder) {
+	socket, found := h.listeningSocket(e.port, ip)
+	if !found || !receives(ip, socket) || h.ownedByEMQX(socket) {
 		return ""
 	}
-	return "; " + h.holder(holder) + " listens there"
+	return "; " + h.describeOwner(socket) + " listens there"
 }
 
-// mismatched is the finding that only one side uses PROXY protocol.
-func mismatched(u upstream, addresses []string, reason *probe.ProxyMismatch) Finding {
+func proxyMismatchFinding(u upstream, addresses []string, reason *probe.ProxyMismatch) Finding {
 	f := Finding{
 		Severity: Error, What: fmt.Sprintf("upstream %s: %s", u.name, reason.What()),
 		Why: "No client would get a CONNACK. To fix this, " + reason.Remedy() + ".", Details: addresses,

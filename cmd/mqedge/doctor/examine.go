@@ -10,26 +10,26 @@ import (
 
 // subject is the input of a check.
 type subject struct {
-	config *configs.Config // nil: check the host in general
+	config *configs.Config // If it is nil, the host is checked in general.
 	needs  needs
 	host   *Host
 }
 
 // check is a named check of the host.
 type check struct {
-	name string
-	when func(subject) bool // whether it applies; nil: always
-	find func(subject) []Finding
+	name    string
+	applies func(subject) bool // Nil means always.
+	find    func(subject) []Finding
 }
 
 // checks returns all checks, in the order in which findings of the same severity are shown.
 func checks() []check {
 	configured := func(s subject) bool { return s.config != nil }
-	asked := func(s subject) bool { return s.host.Endpoints != nil }
+	probed := func(s subject) bool { return s.host.Endpoints != nil }
 	return []check{
 		{"addresses", configured, addresses},
 		{"ports", configured, portFindings},
-		{"endpoints", asked, endpoints},
+		{"endpoints", probed, endpoints},
 		{"Kubernetes", func(s subject) bool { return len(s.host.Services) > 0 }, services},
 		{"containers", func(s subject) bool { return s.host.Engine != nil || s.host.EngineTimedOut }, containers},
 		{"EMQX", nil, emqx},
@@ -38,14 +38,14 @@ func checks() []check {
 		{"open files", nil, openFiles},
 		{"source ports", configured, sourcePorts},
 		{"queues", nil, queues},
-		{"connection tracking", nil, tracking},
+		{"connection tracking", nil, conntrack},
 		{"memory", configured, memory},
 		{"processors", nil, processors},
 		{"libcrypto", lacksLibcrypto, libcrypto},
 		{"Go version", exposesHTTP2Crash, http2Crash},
-		{"files", configured, files},
+		{"files", configured, checkFiles},
 		{"permissions", checksPermissions, permissions},
-		{"automatic certificates", hasAutomatic, automatic},
+		{"automatic certificates", usesACME, acmeCertificates},
 		{"state file", hasStateFile, stateFile},
 		{"access log", configured, accessLog},
 		{"kernel", nil, kernel},
@@ -57,7 +57,7 @@ func Examine(c *configs.Config, h *Host) Report {
 	r := Report{Findings: []Finding{}, RSASigner: h.RSA.Signer}
 	s := subject{config: c, needs: newNeeds(c), host: h}
 	for _, check := range checks() {
-		if check.when != nil && !check.when(s) {
+		if check.applies != nil && !check.applies(s) {
 			continue
 		}
 		r.Checked = append(r.Checked, check.name)
@@ -81,7 +81,7 @@ func mebibytes(n uint64) string {
 	return fmt.Sprintf("%d MiB", n>>20)
 }
 
-// dropIn returns commands that add a line to the [Service] section of mqedge's unit.
+// dropIn returns commands that add a line to the [Service] section of mqedge's unit. The line passes through printf, so double each %.
 func (r Runner) dropIn(name, line string) []string {
 	// The name of a unit can contain backslashes, as in mqedge@site\x2da, which a shell would remove.
 	dir := shellword.Path("/etc/systemd/system/" + r.service() + ".service.d")

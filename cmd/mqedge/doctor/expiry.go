@@ -8,6 +8,12 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
+// The side of the proxy on which a certificate is used.
+const (
+	forClients   = false
+	forEndpoints = true
+)
+
 // readExpiries reads what expires in the TLS files. Loading the configuration has reported the files that cannot be read.
 func (h *Host) readExpiries(c *configs.Config) {
 	for _, l := range c.Listeners {
@@ -16,27 +22,27 @@ func (h *Host) readExpiries(c *configs.Config) {
 			continue
 		}
 		for _, pair := range t.Certificates {
-			h.readChain(pair.CertFile, false)
+			h.readChain(pair.CertFile, forClients)
 		}
 		cas, _ := certs.ReadCertificates(t.ClientCAFile)
 		if t.ClientAuth != "none" {
-			h.addExpiries(certs.CAExpiries(t.ClientCAFile, cas, t.ClientExpiryGrace, false))
+			h.addExpiries(certs.CAExpiries(t.ClientCAFile, cas, t.ClientExpiryGrace, forClients))
 		}
 		lists, _ := certs.ReadCRLs(t.ClientCRLFile, cas)
 		h.addExpiries(certs.CRLExpiries(t.ClientCRLFile, lists, cas, t.ClientExpiryGrace))
 	}
 	for _, u := range c.Upstreams {
 		if t := u.TLS; t != nil {
-			h.readChain(t.CertFile, true)
+			h.readChain(t.CertFile, forEndpoints)
 			cas, _ := certs.ReadCertificates(t.CAFile)
-			h.addExpiries(certs.CAExpiries(t.CAFile, cas, 0, true))
+			h.addExpiries(certs.CAExpiries(t.CAFile, cas, 0, forEndpoints))
 		}
 	}
 }
 
-func (h *Host) readChain(file string, upstream bool) {
+func (h *Host) readChain(file string, isForEndpoints bool) {
 	if chain, err := certs.ReadCertificates(file); err == nil {
-		h.addExpiries(certs.ChainExpiries(file, chain, upstream))
+		h.addExpiries(certs.ChainExpiries(file, chain, isForEndpoints))
 	}
 }
 
@@ -49,8 +55,8 @@ func (h *Host) addExpiries(all certs.Expiries) {
 	}
 }
 
-// expiring returns the findings about a file that the configuration names with a key.
-func expiring(key string, f File, now time.Time) (out []Finding) {
+// expiryFindings reports what expires soon, or has expired, in the file of a configuration key.
+func expiryFindings(key string, f File, now time.Time) (out []Finding) {
 	for _, e := range f.Expiries {
 		urgency, message, remedy := e.Check(now)
 		if urgency == certs.Fine {

@@ -14,20 +14,20 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// named is a file in the configuration.
-type named struct {
+// namedFile is a file that a key of the configuration names.
+type namedFile struct {
 	key, path string
 	secret    bool
 }
 
-func namedFiles(c *configs.Config) []named {
+func namedFiles(c *configs.Config) []namedFile {
 	if c == nil {
 		return nil
 	}
-	var out []named
+	var out []namedFile
 	add := func(key, path string, secret bool) {
-		if path != "" && !slices.ContainsFunc(out, func(f named) bool { return f.path == path }) {
-			out = append(out, named{key, path, secret})
+		if path != "" && !slices.ContainsFunc(out, func(f namedFile) bool { return f.path == path }) {
+			out = append(out, namedFile{key: key, path: path, secret: secret})
 		}
 	}
 	add("admin.token_file", c.Admin.TokenFile, true)
@@ -75,25 +75,25 @@ func logFile(c *configs.Config) (path string, ok bool) {
 	return c.AccessLog.Path, true
 }
 
-// readFiles reads the properties of the files in the configuration, and of the access log's folder. Loading the configuration has checked
-// that they are readable.
+// readFiles reads the properties of the files in the configuration, and of the access log's directory. Loading the configuration has
+// checked that the files are readable.
 func (h *Host) readFiles(c *configs.Config) {
 	h.Files, h.Folders = make(map[string]File), make(map[string]Folder)
 	for _, f := range namedFiles(c) {
 		info, err := os.Stat(f.path)
 		if err != nil {
-			continue // a missing file of ticket keys will be created
+			continue // The file of ticket keys may not exist yet.
 		}
 		h.Files[f.path] = File{Mode: uint32(info.Mode().Perm())}
 	}
 	if path, ok := logFile(c); ok {
-		h.Folders[path] = readFolder(path)
+		h.Folders[path] = inspectDirectoryOf(path)
 	}
-	h.readAutomatic(c)
+	h.readACMEFiles(c)
 	if c == nil {
 		return
 	}
-	if file := c.StatePath(""); file != "" {
+	if file := c.StatePath(anyConfigFile); file != "" {
 		dir := filepath.Dir(file)
 		h.Folders[dir] = Folder{Err: unix.Access(dir, unix.W_OK|unix.X_OK)}
 	}
@@ -101,8 +101,8 @@ func (h *Host) readFiles(c *configs.Config) {
 	h.readClientUsages(c)
 }
 
-// readFolder checks the folder of a file that will be written.
-func readFolder(file string) Folder {
+// inspectDirectoryOf tests whether a file can be written or created, and reads the free space in its directory.
+func inspectDirectoryOf(file string) Folder {
 	dir := filepath.Dir(file)
 	var f Folder
 	if f.Err = unix.Access(file, unix.W_OK); errors.Is(f.Err, syscall.ENOENT) {

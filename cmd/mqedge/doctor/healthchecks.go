@@ -16,7 +16,8 @@ import (
 // checkKey is the key in [Host.Endpoints] for the result of the active health check.
 func (e endpoint) checkKey() string { return e.key + " health.active" }
 
-// activeCheck returns the active health check of an endpoint. It is nil if that asks nothing else than the probe of the endpoint does.
+// activeCheck returns the active health check of an endpoint. It returns nil if there is none, or if the check would only repeat
+// doctor's own probe.
 func activeCheck(u upstream, e configs.Endpoint, d dial.Dialer, clientID string) balancer.Prober {
 	a, log := u.config.Health.Active, slog.New(slog.DiscardHandler)
 	port := cmp.Or(e.CheckPort, a.Port)
@@ -37,7 +38,7 @@ func activeCheck(u upstream, e configs.Endpoint, d dial.Dialer, clientID string)
 func failingChecks(u upstream, h *Host) []Finding {
 	var failed []string
 	for _, e := range u.endpoints {
-		if err := h.Endpoints[e.checkKey()]; h.Endpoints[e.key] == nil && !answers(err) {
+		if err := h.Endpoints[e.checkKey()]; h.Endpoints[e.key] == nil && !isHealthy(err) {
 			failed = append(failed, fmt.Sprintf("%s  %s", e.address, survey.Cause(err)))
 		}
 	}

@@ -5,8 +5,7 @@ import (
 	"net/netip"
 )
 
-// nameContainers finds the containers of the sockets.
-func (h *Host) nameContainers() {
+func (h *Host) setSocketContainers() {
 	for i, s := range h.Sockets {
 		p, _ := h.process(s.PID)
 		switch {
@@ -26,8 +25,8 @@ func (h *Host) containerName(id string) string {
 	return id[:12]
 }
 
-// holder describes the owner of a socket.
-func (h *Host) holder(s Socket) string {
+// describeOwner names the process or container that has a socket.
+func (h *Host) describeOwner(s Socket) string {
 	p, known := h.process(s.PID)
 	switch {
 	case known && s.Container != "":
@@ -40,8 +39,8 @@ func (h *Host) holder(s Socket) string {
 	return "another user's process (run doctor as root to see which)"
 }
 
-// collide reports whether a port can only be used at one of both addresses. [::] includes IPv4, as by default.
-func collide(a, b netip.Addr) bool {
+// bindsConflict reports whether binding the same port on both addresses would fail. [::] counts as dual-stack, which is Linux's default.
+func bindsConflict(a, b netip.Addr) bool {
 	a, b = a.Unmap(), b.Unmap()
 	switch {
 	case a == b || a == netip.IPv6Unspecified() || b == netip.IPv6Unspecified():

@@ -16,40 +16,41 @@ import (
 
 // Host contains facts about a host. Facts that could not be read have their zero value, and the checks that need them find nothing.
 type Host struct {
-	Sysctls    map[string]string // as "net.core.somaxconn": "4096"
+	Sysctls    map[string]string // Such as "net.core.somaxconn": "4096".
 	OpenFiles  OpenFiles
-	Release    string       // of the kernel, as "6.1.0-18-amd64"
-	Root       bool         // the command runs as root
-	Addresses  []netip.Addr // of the interfaces
-	Sockets    []Socket     // TCP sockets that listen or use one of the configured ports
-	Processes  []Process    // of mqedge, EMQX, and the owners of such sockets
-	TimeWait   int          // closed connections that still occupy their port
+	Release    string       // The kernel's release, such as "6.1.0-18-amd64".
+	Root       bool         // Doctor runs as root.
+	Addresses  []netip.Addr // The addresses of the network interfaces.
+	Sockets    []Socket     // TCP sockets that listen or use one of the configured ports.
+	Processes  []Process    // mqedge, EMQX, and the owners of Sockets.
+	TimeWait   int          // The number of connections in TIME_WAIT.
 	Memory     Memory
 	Processors Processors
-	Files      map[string]File // files in the configuration, by path
-	Folders    map[string]Folder
-	Binds      map[string]error        // by address; nil: available
-	Endpoints  map[string]error        // by key; nil: it answered; missing: not probed
-	Resolved   map[string][]netip.Addr // by name
-	Engine     *Engine                 // nil: not read
+	Files      map[string]File         // The files in the configuration, by path.
+	Folders    map[string]Folder       // By the path of the access log or an ACME file, or by the state file's directory.
+	Binds      map[string]error        // The results of test binds, by address.
+	Endpoints  map[string]error        // The results of probes, by configuration key. Nil means success.
+	Resolved   map[string][]netip.Addr // The addresses of endpoints, by host name.
+	Engine     *Engine                 // It is nil if Docker was not queried, or if the query of the default Engine has failed.
 	RSA        rsasign.Status          // The signer that this program uses.
 	GoVersion  string                  // The version of Go that has built this program.
 	Now        time.Time
 
-	Runner         Runner
-	Denials        []Denial
-	EngineTimedOut bool // The default Engine, which the configuration does not name, did not answer in time.
+	Runner         Runner   // The service or process that runs this configuration.
+	Denials        []Denial // The files that Runner cannot open.
+	EngineTimedOut bool     // The default Engine, which the configuration does not name, did not answer in time.
 
-	Delivery  map[string]*delivery.Result // the results of the delivery check, by upstream
-	Services  map[string]Service          // the answers of the Kubernetes API, by upstream
-	Unmatched map[string][]string         // the EMQX nodes without hooks that the running edge cannot match to endpoints, with the reasons, by upstream
+	Delivery map[string]*delivery.Result // The results of the delivery check, by upstream.
+	Services map[string]Service          // The responses of the Kubernetes API, by upstream.
+	// Unmatched has the EMQX nodes without hooks that the running edge cannot match to endpoints, with the reasons, by upstream.
+	Unmatched map[string][]string
 }
 
-// OpenFiles is the hard limit. mqedge raises the soft limit itself.
+// OpenFiles is the hard limit on open files. mqedge raises the soft limit itself. Without PID and Service, it is doctor's own limit.
 type OpenFiles struct {
 	Hard    uint64 // 0: not known
-	PID     int    // of the running mqedge that has this limit; 0: that of this command
-	Service string // The service that has this limit, if it does not run.
+	PID     int    // The running mqedge that has this limit, or 0.
+	Service string // The stopped systemd service whose unit sets this limit, or "".
 }
 
 // Socket is a TCP socket.
@@ -71,12 +72,12 @@ type Process struct {
 	MaxFiles  uint64      // the soft limit of open files, only for EMQX; 0: not known
 	Network   string      // identifies its network namespace; "": not known
 	Container string      // the id of its container; "": none
-	Shares    bool        // it has the network namespace of this command
+	Shares    bool        // It shares doctor's network namespace.
 }
 
 // Memory is the available memory in bytes.
 type Memory struct {
-	Total     uint64 // of the host
+	Total     uint64 // All memory of the host.
 	Limit     uint64 // the lowest limit of its control groups; 0: none
 	LimitFile string
 }
@@ -94,15 +95,14 @@ type File struct {
 	ClientUsage error          // Why endpoints would refuse it as the client certificate of an upstream.
 }
 
-// Folder is the folder of a file that will be written.
+// Folder is the directory of a file that will be written.
 type Folder struct {
-	Err  error  // why files cannot be written there
-	Free uint64 // bytes
-	Size uint64
+	Err  error  // Why files cannot be written there.
+	Free uint64 // The free bytes of its file system.
+	Size uint64 // The total bytes of its file system, or 0 if unknown.
 }
 
-// number returns the value of a numeric sysctl.
-func (h *Host) number(key string) (n int, ok bool) {
+func (h *Host) sysctlInt(key string) (n int, ok bool) {
 	n, err := strconv.Atoi(strings.TrimSpace(h.Sysctls[key]))
 	return n, err == nil
 }
@@ -115,8 +115,8 @@ func (h *Host) process(pid int) (Process, bool) {
 	return h.Processes[i], true
 }
 
-// has reports whether an address belongs to this host.
-func (h *Host) has(a netip.Addr) bool {
+// hasAddress reports whether an address belongs to this host, or is a wildcard.
+func (h *Host) hasAddress(a netip.Addr) bool {
 	a = a.Unmap().WithZone("")
 	return a.IsUnspecified() || hostaddr.IsOwn(a, h.Addresses)
 }

@@ -87,7 +87,7 @@ func TestARealHostIsRead(t *testing.T) {
 			t.Errorf("no %s", key)
 		}
 	}
-	if !h.has(netip.MustParseAddr("127.8.9.10")) || h.has(netip.MustParseAddr("192.0.2.1")) {
+	if !h.hasAddress(netip.MustParseAddr("127.8.9.10")) || h.hasAddress(netip.MustParseAddr("192.0.2.1")) {
 		t.Errorf("addresses: %v", h.Addresses)
 	}
 }
@@ -247,7 +247,7 @@ func TestTheProgramThatHasThePortOfAnEndpointIsNamed(t *testing.T) {
 func TestWithoutAnnouncementsOnlyContainersThatNeedThePortOfAnEndpointCount(t *testing.T) {
 	local := []endpoint{{port: 21871}, {port: 21872}}
 	for at, want := range map[string]bool{"0.0.0.0:21872": true, "0.0.0.0:1883": false} {
-		if got := needsOneOf(onHost("emqx1", port("0.0.0.0:4371", nodeName), port(at, tcpBind)), local); got != want {
+		if got := needsOneOf(onHost("emqx1", port("0.0.0.0:4371", nodeNameVar), port(at, tcpBind)), local); got != want {
 			t.Errorf("%s: %v", at, got)
 		}
 	}

@@ -12,20 +12,21 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// needs is what a configuration requires from its host. It is empty without a configuration.
+// needs is what a configuration requires from its host. It is empty without a configuration. In all these types, a limit of 0 means
+// unlimited, and key is a path in the configuration, such as "admin.bind".
 type needs struct {
 	binds          []bind
 	upstreams      []upstream
-	announced      []endpoint
-	maxConnections int // connections at once; 0: no limit
+	announced      []endpoint // The endpoints in gossip.announce.
+	maxConnections int
 }
 
 // bind is an address to listen on.
 type bind struct {
 	key, address string
-	host         netip.Addr // zero for a name; unspecified for every address
-	port         int        // 0: any
-	listener     string     // "" for the admin address and gossip
+	host         netip.Addr // It is invalid for a host name, and 0.0.0.0 or :: for all addresses.
+	port         int        // 0 lets the kernel choose.
+	listener     string     // It is "" for the admin address and gossip.
 	freebind     bool
 }
 
@@ -33,16 +34,16 @@ type upstream struct {
 	name           string
 	config         *configs.Upstream
 	endpoints      []endpoint
-	protocols      []string // of its listeners
-	maxConnections int      // connections at once; 0: no limit
-	rate           int      // new connections per second; 0: no limit
+	protocols      []string // The protocols of the listeners that use it.
+	maxConnections int
+	rate           int // The limit on new connections per second.
 }
 
 type endpoint struct {
 	key, address, host string
-	node               string // "": the endpoint is its own node
+	node               string // If it is "", the endpoint is its own node.
 	port               int
-	maxConnections     int // connections at once; 0: no limit
+	maxConnections     int
 	backup             bool
 }
 
@@ -75,25 +76,26 @@ func newNeeds(c *configs.Config) needs {
 	for _, name := range slices.Sorted(maps.Keys(c.Upstreams)) {
 		n.upstreams = append(n.upstreams, newUpstream(c, name))
 	}
-	accepted, unlimited := 0, false // a client of a listener with routes goes to one of several upstreams
+	listenersTotal, anyListenerUnlimited := 0, false
 	for _, l := range c.Listeners {
-		accepted += l.MaxConnections
-		unlimited = unlimited || l.MaxConnections == 0
+		listenersTotal += l.MaxConnections
+		anyListenerUnlimited = anyListenerUnlimited || l.MaxConnections == 0
 	}
-	if unlimited {
-		accepted = 0
+	if anyListenerUnlimited {
+		listenersTotal = 0
 	}
-	unlimited = false
+	anyUpstreamUnlimited := false
 	for _, u := range n.upstreams {
-		if len(u.protocols) > 0 { // else no listener uses it
+		if hasListener := len(u.protocols) > 0; hasListener {
 			n.maxConnections += u.maxConnections
-			unlimited = unlimited || u.maxConnections == 0
+			anyUpstreamUnlimited = anyUpstreamUnlimited || u.maxConnections == 0
 		}
 	}
-	if unlimited {
+	if anyUpstreamUnlimited {
 		n.maxConnections = 0
 	}
-	n.maxConnections = minLimit(n.maxConnections, accepted)
+	// The upstreams' total counts a listener once for each upstream that it routes to, so cap it at the listeners' total.
+	n.maxConnections = minLimit(n.maxConnections, listenersTotal)
 	return n
 }
 
@@ -103,10 +105,10 @@ func newBind(key, address string) bind {
 	if err != nil {
 		return b
 	}
-	b.port, _ = strconv.Atoi(port) // 0 is never looked at
+	b.port, _ = strconv.Atoi(port) // An invalid port becomes 0, which conflicts with nothing.
 	switch host {
 	case "":
-		b.host = netip.IPv6Unspecified() // and IPv4, as the system has it
+		b.host = netip.IPv6Unspecified() // An empty host means dual-stack.
 	case "localhost":
 		b.host = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	default:
@@ -119,7 +121,7 @@ func newBind(key, address string) bind {
 
 func newUpstream(c *configs.Config, name string) upstream {
 	u := upstream{name: name, config: c.Upstreams[name]}
-	unlimited, unpaced := false, false
+	unlimited, rateUnlimited := false, false
 	for _, l := range c.Listeners {
 		protocol := l.Protocols()[name]
 		if protocol == "" {
@@ -131,13 +133,13 @@ func newUpstream(c *configs.Config, name string) upstream {
 		u.maxConnections += l.MaxConnections
 		u.rate += l.ConnectRate.PerSecond
 		unlimited = unlimited || l.MaxConnections == 0
-		unpaced = unpaced || l.ConnectRate.PerSecond == 0
+		rateUnlimited = rateUnlimited || l.ConnectRate.PerSecond == 0
 	}
 	if unlimited {
 		u.maxConnections = 0
 	}
 	u.maxConnections = minLimit(u.maxConnections, maxOfEndpoints(u.config))
-	if unpaced {
+	if rateUnlimited {
 		u.rate = 0
 	}
 	for i, e := range u.config.Endpoints {
@@ -154,9 +156,9 @@ func newUpstream(c *configs.Config, name string) upstream {
 	return u
 }
 
-// newAnnounced returns an announced endpoint. Without a host it is on this one.
+// newAnnounced returns an announced endpoint. An address such as ":1883" means this host.
 func newAnnounced(key, address string) endpoint {
-	host, port, _ := net.SplitHostPort(address) // it was checked
+	host, port, _ := net.SplitHostPort(address) // Package configs has validated it.
 	host = cmp.Or(host, "localhost")
 	number, _ := strconv.Atoi(port)
 	return endpoint{key: key, address: address, host: host, port: number}
@@ -182,16 +184,15 @@ func minLimit(a, b int) int {
 	return min(a, b)
 }
 
-// covers reports whether a socket uses the address.
-func (b bind) covers(s Socket) bool {
+// conflictsWith reports whether a socket uses the address.
+func (b bind) conflictsWith(s Socket) bool {
 	if b.port == 0 || int(s.Local.Port()) != b.port {
 		return false
 	}
-	return !b.host.IsValid() || collide(b.host, s.Local.Addr())
+	return !b.host.IsValid() || bindsConflict(b.host, s.Local.Addr())
 }
 
-// local returns the endpoints that are on this host.
-func (n needs) local(h *Host) []endpoint {
+func (n needs) localEndpoints(h *Host) []endpoint {
 	var out []endpoint
 	for _, u := range n.upstreams {
 		out = append(out, u.endpoints...)
@@ -212,4 +213,4 @@ func (e endpoint) addresses(h *Host) []netip.Addr {
 }
 
 // isLocal reports whether the endpoint is on this host.
-func (e endpoint) isLocal(h *Host) bool { return slices.ContainsFunc(e.addresses(h), h.has) }
+func (e endpoint) isLocal(h *Host) bool { return slices.ContainsFunc(e.addresses(h), h.hasAddress) }

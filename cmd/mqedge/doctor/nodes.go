@@ -17,8 +17,9 @@ func servesHooks(c *configs.Config) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(c.Upstreams)), func(u *configs.Upstream) bool { return u.ExHook != nil })
 }
 
-// unmatchedNodes finds EMQX nodes whose reports of missing hooks withhold nothing. A running edge lists such a node while it lacks its
-// hooks. Before that, the configuration shows which endpoints cannot be told apart.
+// unmatchedNodes finds EMQX nodes that mqedge cannot match to an endpoint. If such a node loses its hooks, mqedge does not know which
+// endpoint to keep clients away from. A running edge lists such a node only while it lacks its hooks. If none is listed, the check looks
+// in the configuration for endpoints that cannot be told apart.
 func unmatchedNodes(s subject) []Finding {
 	var out []Finding
 	for _, u := range s.needs.upstreams {

@@ -59,7 +59,7 @@ func FuzzWhatTheKernelWrites(f *testing.F) {
 			t.Errorf("range %v", r)
 		}
 		parseOpenFiles(text)
-		parseRoot(text)
+		isEffectiveRoot(text)
 		parseSocketLink(text)
 		parseRelease(text)
 		p := Process{Name: beamName, Args: []string{"-name", text}, Env: map[string]string{"EMQX_X__BIND": text, "EMQX_RPC__PORT_DISCOVERY": "manual", "EMQX_RPC__SERVER_PORT": text}}
@@ -70,7 +70,7 @@ func FuzzWhatTheKernelWrites(f *testing.F) {
 				t.Errorf("%q", p.String())
 			}
 		}
-		numbered(text)
+		withNextNumber(text)
 	})
 }
 
@@ -82,7 +82,7 @@ func TestTheKernelsFilesAreRead(t *testing.T) {
 	if _, n := parseOpenFiles(strings.ReplaceAll(limits, "4096", "unlimited")); n != 1<<64-1 {
 		t.Errorf("%d", n)
 	}
-	if parseRoot("Name:\tmqedge\nUid:\t0\t101\t0\t0\n") || !parseRoot("Name:\troot\nUid:\t100\t0\t102\t103\n") {
+	if isEffectiveRoot("Name:\tmqedge\nUid:\t0\t101\t0\t0\n") || !isEffectiveRoot("Name:\troot\nUid:\t100\t0\t102\t103\n") {
 		t.Error("it is the effective user that counts")
 	}
 }

@@ -24,18 +24,18 @@ type Denial struct {
 	NeedsRestart bool // The service has got the permission after it was started.
 }
 
-// readDenial tries a file for the service's next start, and for the running process. Either account may be nil.
-func (h *Host) readDenial(f configs.FileUse, next, running *permission.Account) {
+// readDenial records a [Denial] if the service's next start, or the running process, cannot open a file. Either account may be nil.
+func (h *Host) readDenial(f configs.FileUse, atNextStart, running *permission.Account) {
 	if slices.ContainsFunc(h.Denials, func(d Denial) bool { return d.Path == f.Path }) {
 		return
 	}
 	d := Denial{FileUse: f}
-	if next != nil {
-		d.Reasons, d.Commands = whyDenied(f, h.Runner.Unit, *next)
+	if atNextStart != nil {
+		d.Reasons, d.Commands = whyDenied(f, h.Runner.Unit, *atNextStart)
 	}
 	if d.Reasons == nil && running != nil {
 		d.Reasons, d.Commands = whyDenied(f, h.Runner.Unit, *running)
-		d.NeedsRestart = next != nil
+		d.NeedsRestart = atNextStart != nil
 	}
 	if d.Reasons != nil {
 		h.Denials = append(h.Denials, d)
@@ -44,12 +44,13 @@ func (h *Host) readDenial(f configs.FileUse, next, running *permission.Account) 
 
 // whyDenied returns what keeps an account from using a file in the sandbox of a unit, which may be nil.
 func whyDenied(f configs.FileUse, unit systemctl.Unit, account permission.Account) (reasons, commands []string) {
-	if unit.Substitutes(f.Path) || isLeftToSystemd(f.Path, unit, account) {
+	// Substitutes means that the service sees another file at this path, for example through a bind mount.
+	if unit.Substitutes(f.Path) || systemdWillChown(f.Path, unit, account) {
 		return nil, nil
 	}
 	path, right := neededRight(f, unit)
 	target, err := filepath.EvalSymlinks(path)
-	if err != nil || unit.Substitutes(target) || isLeftToSystemd(target, unit, account) {
+	if err != nil || unit.Substitutes(target) || systemdWillChown(target, unit, account) {
 		return nil, nil // Other checks report what is missing.
 	}
 	for _, each := range []string{path, target} {
@@ -71,20 +72,20 @@ func whyDenied(f configs.FileUse, unit systemctl.Unit, account permission.Accoun
 	return reasons, commands
 }
 
-// neededRight returns the file or directory whose permissions decide about a use.
+// neededRight returns the permission that mqedge needs to use a file, and the file or directory on which it needs that permission.
 func neededRight(f configs.FileUse, unit systemctl.Unit) (path string, right permission.Right) {
 	const create = permission.Write | permission.Search
-	startsAnew := f.Use == configs.Appends && unit.IsPrivateTmp(f.Path)
+	isCreatedAtEachStart := f.Use == configs.Appends && unit.IsPrivateTmp(f.Path) // A private /tmp starts empty.
 	switch {
 	case f.Use == configs.Connects:
 		return f.Path, permission.Write
-	case f.Use == configs.Fills:
+	case f.Use == configs.Fills: // The path is a directory, which mqedge creates if needed.
 		path = f.Path
 		for isMissing(path) {
 			path = filepath.Dir(path)
 		}
 		return path, create
-	case f.Use == configs.Replaces || startsAnew || isMissing(f.Path):
+	case f.Use == configs.Replaces || isCreatedAtEachStart || isMissing(f.Path):
 		return filepath.Dir(f.Path), create
 	case f.Use == configs.Appends:
 		return f.Path, permission.Write
@@ -92,14 +93,14 @@ func neededRight(f configs.FileUse, unit systemctl.Unit) (path string, right per
 	return f.Path, permission.Read
 }
 
-// isLeftToSystemd reports whether the path is in a directory that the next start gives to the account, with all its content. systemd does
-// that unless the account already owns the directory.
-func isLeftToSystemd(path string, unit systemctl.Unit, account permission.Account) bool {
+// systemdWillChown reports whether the path is in a directory that the next start gives to the account, with all its content. systemd
+// does that unless the account already owns the directory.
+func systemdWillChown(path string, unit systemctl.Unit, account permission.Account) bool {
 	dir := unit.OwnDirectory(path)
 	if dir == "" {
 		return false
 	}
-	info, err := os.Lstat(dir) // With DynamicUser=, it is root's link.
+	info, err := os.Lstat(dir) // With DynamicUser=, dir is a symlink that root owns.
 	return err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != account.UID
 }
 

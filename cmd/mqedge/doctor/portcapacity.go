@@ -14,8 +14,8 @@ type portCapacity struct {
 	enough      bool   // Whether the ports suffice for the limits of the upstream and of each endpoint.
 }
 
-// condition returns words that follow the number of connections in a sentence, with a leading space.
-func (c portCapacity) condition() string {
+// whileClause returns " while node NAME is drained or down", or "".
+func (c portCapacity) whileClause() string {
 	if c.missing == "" {
 		return ""
 	}
@@ -25,20 +25,20 @@ func (c portCapacity) condition() string {
 // capacity returns the capacity of the upstream with that range of ports. The clients of a node that is drained or down need ports to the
 // other nodes, so the largest node does not count unless it is the only one.
 func (u upstream) capacity(h *Host, r portset.Range) portCapacity {
-	c := portCapacity{connections: u.portsTo(serving(u.endpoints), h, r)}
+	c := portCapacity{connections: u.portsTo(servingEndpoints(u.endpoints), h, r)}
 	for _, e := range u.endpoints {
 		node := e.nodeName()
-		others := serving(withoutNode(u.endpoints, node))
-		// Endpoints with limits of their own take no more than those, and are checked one by one below.
-		takeAllClients := slices.ContainsFunc(others, func(other endpoint) bool { return other.maxConnections == 0 })
-		if !takeAllClients {
+		others := servingEndpoints(withoutNode(u.endpoints, node))
+		// Only an unlimited endpoint takes all clients of the missing node. Those with max_connections are checked one by one below.
+		hasUnlimitedEndpoint := slices.ContainsFunc(others, func(other endpoint) bool { return other.maxConnections == 0 })
+		if !hasUnlimitedEndpoint {
 			continue
 		}
 		if n := u.portsTo(others, h, r); n < c.connections {
 			c.connections, c.missing = n, node
 		}
 	}
-	exceedsPorts := func(e endpoint) bool { return e.maxConnections > u.sources(e, h)*h.ports(r) }
+	exceedsPorts := func(e endpoint) bool { return e.maxConnections > u.sourceCount(e, h)*h.usablePorts(r) }
 	c.enough = u.maxConnections <= c.connections && !slices.ContainsFunc(u.endpoints, exceedsPorts)
 	return c
 }
@@ -47,9 +47,9 @@ func (u upstream) capacity(h *Host, r portset.Range) portCapacity {
 func (u upstream) portsTo(endpoints []endpoint, h *Host, r portset.Range) int {
 	pairs := 0
 	for _, e := range endpoints {
-		pairs += u.sources(e, h)
+		pairs += u.sourceCount(e, h)
 	}
-	return pairs * h.ports(r)
+	return pairs * h.usablePorts(r)
 }
 
 // nodeName returns the node of the endpoint, or its address if it is its own node. The name of a node has no colon, so the two never clash.
@@ -60,8 +60,8 @@ func withoutNode(endpoints []endpoint, node string) []endpoint {
 	return slices.DeleteFunc(slices.Clone(endpoints), func(e endpoint) bool { return e.nodeName() == node })
 }
 
-// serving returns the endpoints that get the clients: the primary ones, or the backups if there are no others.
-func serving(endpoints []endpoint) []endpoint {
+// servingEndpoints returns the endpoints that get the clients: the primary ones, or the backups if there are no others.
+func servingEndpoints(endpoints []endpoint) []endpoint {
 	primary := slices.DeleteFunc(slices.Clone(endpoints), func(e endpoint) bool { return e.backup })
 	if len(primary) == 0 {
 		return endpoints

@@ -33,12 +33,12 @@ func (h *Host) readProcesses(root string) {
 	if err != nil {
 		return
 	}
-	self, _ := os.Readlink(filepath.Join(proc, "self")) // if it fails, mqedge also finds itself, which is harmless
-	ours, _ := os.Readlink(filepath.Join(proc, "self/ns/net"))
-	owners := make(map[uint64]int, len(h.Sockets)) // index of the socket by inode
+	self, _ := os.Readlink(filepath.Join(proc, "self")) // If this fails, doctor also lists itself, which is harmless.
+	ownNetwork, _ := os.Readlink(filepath.Join(proc, "self/ns/net"))
+	unowned := make(map[uint64]int, len(h.Sockets)) // Indexes into h.Sockets, by inode.
 	for i, s := range h.Sockets {
 		if s.Inode != 0 {
-			owners[s.Inode] = i
+			unowned[s.Inode] = i
 		}
 	}
 	slices.SortFunc(all, func(a, b procfs.Proc) int { return a.PID - b.PID }) // so that every run gives the same report
@@ -49,14 +49,14 @@ func (h *Host) readProcesses(root string) {
 		}
 		dir := filepath.Join(proc, strconv.Itoa(pid))
 		p := readProcess(dir, each)
-		p.Shares = p.Network != "" && p.Network == ours
-		owns := h.findOwner(dir, pid, owners)
+		p.Shares = p.Network != "" && p.Network == ownNetwork
+		owns := h.assignSockets(dir, pid, unowned)
 		if owns || p.Name == mqedgeName || p.isEMQX() {
 			p.Container = containerID.FindString(readText(dir, "cgroup"))
 			h.Processes = append(h.Processes, p)
 		}
-		elsewhere := p.Network != "" && !p.Shares
-		if p.Serves() && !elsewhere {
+		inOtherNetwork := p.Network != "" && !p.Shares
+		if p.Serves() && !inOtherNetwork {
 			if _, hard := parseOpenFiles(readText(dir, "limits")); hard != 0 {
 				h.OpenFiles = OpenFiles{Hard: hard, PID: pid}
 			}
@@ -67,7 +67,7 @@ func (h *Host) readProcesses(root string) {
 // Serves reports whether the process is mqedge run.
 func (p Process) Serves() bool { return p.Name == mqedgeName && len(p.Args) > 1 && p.Args[1] == "run" }
 
-// Command returns the command line, without the folder of the program.
+// Command returns the command line, without the directory of the program.
 func (p Process) Command() string {
 	return printable(strings.Join(append([]string{p.Name}, p.Args[min(1, len(p.Args)):]...), " "))
 }
@@ -104,19 +104,20 @@ func (p Process) isErlangTool() bool {
 // isErlang also checks the arguments, since EMQX may rename its process to the name of the node.
 func (p Process) isErlang() bool { return p.Name == beamName || slices.Contains(p.Args, "-progname") }
 
-// findOwner sets the process of the sockets that it has open, removes them from owners, and reports whether there are any.
-func (h *Host) findOwner(dir string, pid int, owners map[uint64]int) bool {
-	if len(owners) == 0 {
+// assignSockets records a process as the owner of the sockets that it has open, and removes them from unowned. It reports whether it found
+// any.
+func (h *Host) assignSockets(dir string, pid int, unowned map[uint64]int) bool {
+	if len(unowned) == 0 {
 		return false
 	}
-	folder, err := os.Open(filepath.Join(dir, "fd"))
+	fdDir, err := os.Open(filepath.Join(dir, "fd"))
 	if err != nil {
-		return false // another user's
+		return false // The process belongs to another user, or has ended.
 	}
-	defer folder.Close()
+	defer fdDir.Close()
 	owns := false
 	for {
-		names, err := folder.Readdirnames(1000) // a process may have a million
+		names, err := fdDir.Readdirnames(1000) // A process may have a million open files.
 		for _, name := range names {
 			target, err := os.Readlink(filepath.Join(dir, "fd", name))
 			if err != nil {
@@ -126,13 +127,13 @@ func (h *Host) findOwner(dir string, pid int, owners map[uint64]int) bool {
 			if !ok {
 				continue
 			}
-			if i, wanted := owners[inode]; wanted {
+			if i, wanted := unowned[inode]; wanted {
 				h.Sockets[i].PID = pid
-				delete(owners, inode)
+				delete(unowned, inode)
 				owns = true
 			}
 		}
-		if err != nil || len(owners) == 0 {
+		if err != nil || len(unowned) == 0 {
 			return owns
 		}
 	}

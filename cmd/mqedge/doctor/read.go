@@ -37,14 +37,14 @@ var sysctls = [...]string{
 	"net.ipv4.ip_local_port_range", "net.ipv4.ip_local_reserved_ports", "net.ipv4.ip_unprivileged_port_start",
 	"net.ipv4.tcp_max_syn_backlog", "net.ipv4.tcp_syncookies", "net.ipv4.tcp_tw_reuse",
 	"net.ipv6.conf.all.disable_ipv6",
-	"net.netfilter.nf_conntrack_count", trackingKey,
+	"net.netfilter.nf_conntrack_count", conntrackMaxKey,
 }
 
 // resolveTimeout limits all lookups of endpoints' names together.
 const resolveTimeout = 5 * time.Second
 
-// Read collects the facts about this host, some of them from the Docker Engine. Files, addresses and binds are always those of this process,
-// whatever the root.
+// Read collects the facts about this host, some of them from the Docker Engine. Options.Root does not affect the configuration's files,
+// the host's addresses or the test binds.
 func Read(ctx context.Context, o Options) *Host {
 	root := cmp.Or(o.Root, "/")
 	h := &Host{Sysctls: make(map[string]string), RSA: rsasign.InUse(), GoVersion: runtime.Version(), Now: time.Now()}
@@ -55,7 +55,7 @@ func Read(ctx context.Context, o Options) *Host {
 	}
 	h.Release = strings.TrimSpace(readText(root, "proc/sys/kernel/osrelease"))
 	_, h.OpenFiles.Hard = parseOpenFiles(readText(root, "proc/self/limits"))
-	h.Root = parseRoot(readText(root, "proc/self/status"))
+	h.Root = isEffectiveRoot(readText(root, "proc/self/status"))
 	if proc, err := procfs.NewFS(filepath.Join(root, "proc")); err == nil {
 		h.Memory.Total = readMemTotal(proc)
 		h.TimeWait = readTimeWait(proc)
@@ -71,15 +71,15 @@ func Read(ctx context.Context, o Options) *Host {
 	h.Addresses = hostaddr.All()
 
 	n := newNeeds(o.Config)
-	if !o.Offline { // first, since the results decide which sockets are relevant
+	if !o.Offline { // This comes first, because the results decide which sockets are relevant.
 		h.resolve(ctx, n)
 		h.inspectEngine(ctx, o.Config, n)
 	}
 	h.readSockets(root, n)
 	h.readProcesses(root)
-	h.nameContainers()
+	h.setSocketContainers()
 	h.tryBinds(n)
-	h.tryBesideIPv6()
+	h.tryContainerIPv4Binds()
 	h.readFiles(o.Config)
 	return h
 }
@@ -116,8 +116,8 @@ func parseLimit(text string) uint64 {
 	return n
 }
 
-// parseRoot returns whether the effective user in /proc/self/status is root.
-func parseRoot(text string) bool {
+// isEffectiveRoot reports whether the effective user in /proc/self/status is root.
+func isEffectiveRoot(text string) bool {
 	for line := range strings.Lines(text) {
 		rest, found := strings.CutPrefix(line, "Uid:") // real, effective, saved, file system
 		if fields := strings.Fields(rest); found && len(fields) > 1 {
@@ -140,10 +140,10 @@ func readMemTotal(proc procfs.FS) uint64 {
 // container on this host. A host may have a million others.
 func (h *Host) readSockets(root string, n needs) {
 	wanted := make(map[uint16]bool)
-	for _, e := range n.local(h) {
+	for _, e := range n.localEndpoints(h) {
 		wanted[uint16(e.port)] = true
 	}
-	for _, c := range h.surveyed() {
+	for _, c := range h.hostPortContainers() {
 		for _, p := range c.Ports {
 			wanted[p.At.Port()] = true
 		}
@@ -154,7 +154,7 @@ func (h *Host) readSockets(root string, n needs) {
 			continue
 		}
 		parseSockets(f, func(s Socket) {
-			if s.Listen || slices.ContainsFunc(n.binds, func(b bind) bool { return b.covers(s) }) {
+			if s.Listen || slices.ContainsFunc(n.binds, func(b bind) bool { return b.conflictsWith(s) }) {
 				h.Sockets = append(h.Sockets, s)
 			} else if wanted[s.Local.Port()] {
 				h.Sockets = append(h.Sockets, s)

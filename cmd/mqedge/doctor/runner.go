@@ -17,7 +17,8 @@ const (
 	capDACReadSearch = 1 << 2
 )
 
-// Runner is what runs the configuration file on this host, which may have both an edge and an agent.
+// Runner is the systemd service or the process that runs the configuration file. A host may run several files, such as an edge's and an
+// agent's.
 type Runner struct {
 	Unit   systemctl.Unit // It is nil if no service has the file.
 	PID    int            // It is 0 if no process runs the file.
@@ -36,11 +37,11 @@ func ReadRunner(h *Host, r Runner, file string) {
 	if !r.exists() {
 		return
 	}
-	var next, running *permission.Account
+	var atNextStart, running *permission.Account
 	if r.Unit != nil {
 		h.OpenFiles = OpenFiles{Hard: r.Unit.MaxFiles(), Service: r.service()}
 		if account, err := r.Unit.Account(); err == nil {
-			next = &account
+			atNextStart = &account
 		} else {
 			h.Runner.Err = err
 		}
@@ -60,7 +61,7 @@ func ReadRunner(h *Host, r Runner, file string) {
 		return
 	}
 	for _, f := range append([]configs.FileUse{{Key: "the configuration", Path: file}}, configs.Files(file)...) {
-		h.readDenial(f, next, running)
+		h.readDenial(f, atNextStart, running)
 	}
 }
 

@@ -17,7 +17,7 @@ func TestAnAgentIsNotMistakenForTheEdgeBesideIt(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "agent.yaml")
 	must.Succeed(t, os.WriteFile(file, []byte(text), 0o644))
 	h := &Host{
-		OpenFiles: OpenFiles{Hard: goodFiles, PID: edgePID},
+		OpenFiles: OpenFiles{Hard: recommendedFileLimit, PID: edgePID},
 		Processes: []Process{{PID: edgePID, Name: mqedgeName}},
 		Sockets:   []Socket{{Local: netip.MustParseAddrPort(admin), Listen: true, PID: edgePID}},
 		Binds:     map[string]error{admin: syscall.EADDRINUSE},

@@ -17,8 +17,8 @@ type Service struct {
 	Err  error
 }
 
-// askService sends the requests that a running edge would send.
-func askService(ctx context.Context, c *configs.Kubernetes) Service {
+// queryService sends the requests that a running edge would send.
+func queryService(ctx context.Context, c *configs.Kubernetes) Service {
 	source, err := kubernetes.New(kubernetes.Options{Getenv: os.Getenv, Service: c.Service, Namespace: c.Namespace, Port: c.Port})
 	if err != nil {
 		return Service{Err: err}
@@ -30,8 +30,8 @@ func askService(ctx context.Context, c *configs.Kubernetes) Service {
 // services evaluates the answers of the Kubernetes API.
 func services(s subject) (out []Finding) {
 	for _, u := range s.needs.upstreams {
-		switch service, asked := s.host.Services[u.name]; {
-		case !asked:
+		switch service, queried := s.host.Services[u.name]; {
+		case !queried:
 		case service.Err != nil:
 			out = append(out, Finding{
 				Severity: Error, What: fmt.Sprintf("upstream %s: cannot find the pods of Service %s", u.name, u.config.Kubernetes.Service),

@@ -18,7 +18,7 @@ func TestTheServiceOfAnUpstreamIsChecked(t *testing.T) {
 	}
 	c := &configs.Config{Upstreams: map[string]*configs.Upstream{"back": {Kubernetes: &configs.Kubernetes{Service: kubetest.Service}}}}
 	findings := func() []Finding {
-		h := &Host{Services: map[string]Service{"back": askService(t.Context(), c.Upstreams["back"].Kubernetes)}}
+		h := &Host{Services: map[string]Service{"back": queryService(t.Context(), c.Upstreams["back"].Kubernetes)}}
 		return services(subject{config: c, needs: newNeeds(c), host: h})
 	}
 	want := func(severity Severity, text string) {

@@ -7,11 +7,14 @@ import (
 	"github.com/mqedge/mqedge/internal/shellword"
 )
 
-func hasStateFile(s subject) bool { return s.config != nil && s.config.StatePath("") != "" }
+// anyConfigFile suffices for StatePath, because the state file's directory does not depend on it.
+const anyConfigFile = ""
+
+func hasStateFile(s subject) bool { return s.config != nil && s.config.StatePath(anyConfigFile) != "" }
 
 // stateFile checks the directory of the state file, because the file is replaced and not written in place.
 func stateFile(s subject) []Finding {
-	dir := filepath.Dir(s.config.StatePath(""))
+	dir := filepath.Dir(s.config.StatePath(anyConfigFile))
 	err := s.host.Folders[dir].Err
 	if err == nil {
 		return nil

@@ -13,35 +13,35 @@ import (
 )
 
 const (
-	widest = 100         // columns of text; commands are not wrapped
-	margin = "         " // indentation below the severity
+	maxWidth = 100         // columns of text; commands are not wrapped
+	margin   = "         " // indentation below the severity
 )
 
-// persistent is the file for kernel settings that survive a reboot.
-const persistent = "/etc/sysctl.d/60-mqedge.conf"
+// sysctlFile is the file for kernel settings that survive a reboot.
+const sysctlFile = "/etc/sysctl.d/60-mqedge.conf"
 
-// loadTracking makes the setting of connection tracking exist when the kernel settings are applied at boot, which is before a firewall
-// loads the module.
-const loadTracking = "echo nf_conntrack > /etc/modules-load.d/mqedge.conf"
+// loadConntrackAtBoot loads the module early. Otherwise nf_conntrack_max does not exist yet when the kernel settings are applied at boot,
+// because a firewall loads the module later.
+const loadConntrackAtBoot = "echo nf_conntrack > /etc/modules-load.d/mqedge.conf"
 
 // Text returns the report for people: a paragraph for each finding, and a summary. Width is that of the terminal, or 0.
 func (r Report) Text(width int) string {
-	width = min(max(cmp.Or(width, widest), 40), widest)
+	width = min(max(cmp.Or(width, maxWidth), 40), maxWidth)
 	indented := func(text string) string { return wordwrap.Indented(printable(text), width-len(margin), margin) }
 	var b strings.Builder
-	var keep []Setting
+	var toPersist []Setting
 	for _, f := range r.Findings {
 		fmt.Fprintf(&b, "%-7s  %s\n", f.Severity, indented(f.What))
 		if f.Why != "" {
 			fmt.Fprintf(&b, "%s%s\n", margin, indented(f.Why))
 		}
 		for _, d := range f.Details {
-			fmt.Fprintf(&b, "%s  %s\n", margin, detail(printable(d), width))
+			fmt.Fprintf(&b, "%s  %s\n", margin, wrapDetail(printable(d), width))
 		}
 		for _, s := range f.Sysctls {
 			fmt.Fprintf(&b, "%s$ sysctl -w %s=%s\n", margin, s.Key, shellword.Quote(s.Value))
-			if !slices.Contains(keep, s) { // two upstreams may need the same
-				keep = append(keep, s)
+			if !slices.Contains(toPersist, s) { // two upstreams may need the same
+				toPersist = append(toPersist, s)
 			}
 		}
 		for _, c := range f.Commands {
@@ -49,14 +49,15 @@ func (r Report) Text(width int) string {
 		}
 		b.WriteByte('\n')
 	}
-	if keep != nil {
-		fmt.Fprintln(&b, wordwrap.Indented("Kernel settings are lost at the next boot. To keep them, add these lines to "+persistent+":", width, ""))
-		for _, s := range keep {
+	if toPersist != nil {
+		fmt.Fprintln(&b, wordwrap.Indented("Kernel settings are lost at the next boot. To keep them, add these lines to "+sysctlFile+":",
+			width, ""))
+		for _, s := range toPersist {
 			fmt.Fprintf(&b, "  %s = %s\n", s.Key, s.Value)
 		}
-		if slices.ContainsFunc(keep, func(s Setting) bool { return s.Key == trackingKey }) {
+		if slices.ContainsFunc(toPersist, func(s Setting) bool { return s.Key == conntrackMaxKey }) {
 			fmt.Fprintln(&b, wordwrap.Indented("The line for nf_conntrack_max works at boot only if its module is loaded first:", width, ""))
-			fmt.Fprintf(&b, "  $ %s\n", loadTracking)
+			fmt.Fprintf(&b, "  $ %s\n", loadConntrackAtBoot)
 		}
 		b.WriteByte('\n')
 	}
@@ -77,8 +78,8 @@ func (r Report) Text(width int) string {
 	return b.String()
 }
 
-// detail wraps a line of a list. It keeps the runs of spaces that separate its columns.
-func detail(text string, width int) string {
+// wrapDetail wraps a line of a list. It keeps the runs of spaces that separate its columns.
+func wrapDetail(text string, width int) string {
 	const deeper = margin + "    "
 	var b strings.Builder
 	for room := width - len(margin) - 2; utf8.RuneCountInString(text) > room; room = width - len(deeper) {
