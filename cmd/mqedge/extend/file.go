@@ -14,10 +14,10 @@ import (
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
-// CopySuffix follows the name of a file in that of its extended copy. The copy is beside it, so that relative paths keep their meaning.
+// CopySuffix is appended to a file's name to name its extended copy. The copy is in the same directory, so relative paths still work.
 const CopySuffix = ".new"
 
-// secretInComment matches a comment with a key such as a former password, and then the rest of its line.
+// secretInComment matches a commented-out secret, such as "# password: old". The second group is the value.
 var secretInComment = regexp.MustCompile(`(?i)(#.*?(?:password|token|secret)"?:[ \t]+)(.+)`)
 
 // Output is a file to create.
@@ -43,7 +43,7 @@ func open(name string) (*file, error) {
 	return &file{name: name, text: string(text), config: config}, err
 }
 
-// addresses returns those that the process listens on or connects to.
+// addresses returns the addresses that the process listens on or connects to.
 func (f *file) addresses() []string {
 	all := []string{f.config.Admin.Bind}
 	for _, l := range f.config.Listeners {
@@ -90,7 +90,7 @@ func (f *file) output() (Output, error) {
 	return copied, nil
 }
 
-// hideSecrets keeps the values that refer to variables and files, which tell nothing.
+// hideSecrets masks the secrets in values and comments. It keeps a reference such as ${PASSWORD}, which reveals nothing.
 func (f *file) hideSecrets(text string) (string, error) {
 	var changes []yamledit.Change
 	for _, path := range yamledit.PathsOf(string(f.config.Public()), configs.Hidden) {

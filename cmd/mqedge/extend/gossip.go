@@ -17,23 +17,23 @@ func (s *Site) AddDiscovery(isRemote func(address string) bool) (services []stri
 	if err := s.addMembership(); err != nil {
 		return nil, err
 	}
-	if s.usesGossip() || !s.IsEdge() {
+	if hasGossipUpstream := s.usesGossip(); hasGossipUpstream || !s.IsEdge() {
 		return nil, nil
 	}
 	upstreams := s.brokerUpstreams()
 	if len(upstreams) == 0 {
 		return nil, fmt.Errorf("%s has no listener for MQTT: give one protocol: mqtt, or add node: NAME to the endpoints of the brokers", s.edge.name)
 	}
-	agents := make(agents)
+	agents := make(announcementsByHost)
 	for _, name := range upstreams {
-		if reason := needsItsList(s.Config().Upstreams[name]); reason != "" {
+		if reason := reasonAgainstGossip(s.Config().Upstreams[name]); reason != "" {
 			s.say("upstream %s uses only its list of endpoints, because %s", name, reason)
 			continue
 		}
 		service := s.serviceOf(name)
 		services = append(services, service)
 		s.edge.set(upstreamPath(name, "gossip"), starter.Value(service), "also uses the endpoints that are announced as this service")
-		s.announce(agents, name, service, isRemote)
+		s.planAnnouncements(agents, name, service, isRemote)
 	}
 	if !s.setup.HasAgents() || len(services) == 0 {
 		return services, nil
@@ -62,8 +62,8 @@ func (s *Site) serviceOf(upstream string) string {
 	return upstream
 }
 
-// needsItsList returns why announced endpoints could harm the clients of an upstream, or "".
-func needsItsList(u *configs.Upstream) string {
+// reasonAgainstGossip returns why announced endpoints could harm the clients of an upstream, or "".
+func reasonAgainstGossip(u *configs.Upstream) string {
 	switch {
 	case u.HashStrict:
 		return "other addresses would change which broker its strict hash chooses. If the brokers are one EMQX cluster, and clients with the " +
@@ -92,7 +92,7 @@ func (s *Site) addMembership() error {
 			"mqedge keygen", s.edge.name, bind, bind.Port())
 	}
 	for _, f := range append(s.agentFiles(), s.edge) {
-		f.join(s.setup.Edges)
+		f.addJoinAddresses(s.setup.Edges)
 	}
 	getsNewAgents := s.setup.HasAgents() && s.IsEdge() && !s.usesGossip()
 	if !s.setup.Docker || getsNewAgents {
@@ -119,14 +119,14 @@ func (s *Site) filesOfNodeHosts() []*file {
 	return []*file{s.edge}
 }
 
-// isAgent reports whether a companion is an agent's file. It stays one when its last node is deleted.
+// isAgent reports whether a file beside the edge's belongs to an agent, even to one that no longer announces any node.
 func (f *file) isAgent() bool {
 	isSidecar := filepath.Base(f.name) == starter.SidecarName
 	return f.config.Announces() || f.config.Gossip != nil && !isSidecar
 }
 
-// join adds the edges that gossip.join lacks.
-func (f *file) join(edges []string) {
+// addJoinAddresses adds the edges that gossip.join lacks.
+func (f *file) addJoinAddresses(edges []string) {
 	known := slices.Clone(f.config.Gossip.Join)
 	for _, edge := range edges {
 		switch {

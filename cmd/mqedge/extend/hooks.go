@@ -12,8 +12,14 @@ import (
 // HookBind returns the address that EMQX is to call.
 func (s *Site) HookBind() string { return s.setup.HookBind() }
 
-// AddHooks lets the processes beside the nodes serve the hooks: the agents, or else the edge, with sidecars for other hosts. Call it after
-// [Site.AddDiscovery], whose new agents already have them. It returns the files that have the hooks, under the names with which they will run.
+// AddHooks plans the configuration with which mqedge balances EMQX's hook calls (ExHook): a gRPC listener, and an upstream of hook servers.
+// It returns the final names, without [CopySuffix], of the files that get them.
+//
+// EMQX calls a loopback address, so an mqedge on each node's host must have that listener. If there are agents (the processes that announce
+// their host's nodes by gossip), their files get it. Otherwise the edge's file does, and nodes on other hosts get a new file for a sidecar,
+// an mqedge that only balances hook calls.
+//
+// Call [Site.AddDiscovery] first. If that has planned new agents, their files include the listener, and the existing files need none.
 func (s *Site) AddHooks(isRemote func(address string) bool) (files []string, err error) {
 	for _, f := range s.files() {
 		if present := f.hookUpstreams(); len(present) > 0 {
@@ -21,7 +27,7 @@ func (s *Site) AddHooks(isRemote func(address string) bool) (files []string, err
 		}
 	}
 	if hasNewAgents := len(s.created) > 0; !hasNewAgents {
-		if files, err = s.addHooksToPresentFiles(isRemote); err != nil {
+		if files, err = s.addHooksToExistingFiles(isRemote); err != nil {
 			return nil, err
 		}
 	}
@@ -31,7 +37,7 @@ func (s *Site) AddHooks(isRemote func(address string) bool) (files []string, err
 	return files, nil
 }
 
-func (s *Site) addHooksToPresentFiles(isRemote func(address string) bool) (files []string, err error) {
+func (s *Site) addHooksToExistingFiles(isRemote func(address string) bool) (files []string, err error) {
 	hasAgentFiles := len(s.agentFiles()) > 0
 	if s.usesGossip() && !hasAgentFiles && !s.Config().Announces() {
 		return nil, fmt.Errorf("the agents must serve the hooks, because they run beside the nodes: copy their file to %s", s.Path(starter.AgentName))
@@ -54,7 +60,8 @@ func (s *Site) hasRemoteNodes(isRemote func(address string) bool) bool {
 	return slices.ContainsFunc(s.brokerUpstreams(), func(name string) bool {
 		u := s.Config().Upstreams[name]
 		listsRemote := slices.ContainsFunc(u.Endpoints, func(e configs.Endpoint) bool { return isRemote(e.Address) })
-		return listsRemote || u.UsesRegistry()
+		usesDNSOrKubernetes := u.UsesRegistry()
+		return listsRemote || usesDNSOrKubernetes
 	})
 }
 
@@ -68,7 +75,9 @@ func (f *file) addHooks(setup starter.Setup, stateFile string) {
 	f.setSection(upstreamPath(name), setup.HookUpstreamSection(stateFile))
 }
 
-func (f *file) hideTakeovers() {
+// enableHideTakeovers sets exhook.hide_takeovers. When mqedge moves a connected client to another node (a live move), hook servers
+// then see no disconnect.
+func (f *file) enableHideTakeovers() {
 	for _, name := range f.hookUpstreams() {
 		if !f.config.Upstreams[name].ExHook.HideTakeovers {
 			f.set(upstreamPath(name, "exhook", "hide_takeovers"), "true", "a live move must not make the device look offline")

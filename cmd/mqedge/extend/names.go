@@ -11,7 +11,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// LacksNames reports whether a listed broker has no node, or lacks the name under which EMQX calls its hooks.
+// LacksNames reports whether the node key of some broker endpoint is empty, or is not an EMQX node name, which has the form name@host.
 func (s *Site) LacksNames() bool {
 	lacksName := func(e configs.Endpoint) bool { return !strings.Contains(e.Node, "@") }
 	return slices.ContainsFunc(s.brokerUpstreams(), func(name string) bool {
@@ -19,8 +19,11 @@ func (s *Site) LacksNames() bool {
 	})
 }
 
-// addNames gives nodes to the endpoints without one. If the operator has named a node, one of its endpoints gets EMQX's name, by which
-// the node's hook calls are recognised. Agents get that name even without hooks, because the list may be gone when those are added.
+// addNames sets the node key of the endpoints that lack it. If the operator has chosen another node name than EMQX's, one of the node's
+// endpoints gets EMQX's name in its name key, so that mqedge recognises the node's hook calls.
+//
+// With agents, the name is added even without hooks. The agents' files copy it from the upstream's list of endpoints, which the operator
+// may have removed by the time hooks are added. An upstream with hash_strict gets no name keys.
 func (s *Site) addNames(upstream string, settings survey.Settings) {
 	u := s.Config().Upstreams[upstream]
 	wantsEMQXNames := (len(s.setup.Hooks) > 0 || s.setup.HasAgents()) && !u.HashStrict
@@ -31,12 +34,12 @@ func (s *Site) addNames(upstream string, settings survey.Settings) {
 			s.edge.setInEndpoint(upstream, i, "node", node)
 			continue
 		}
-		reported := settings.EMQXNames[e.Address]
-		hasName := func(other configs.Endpoint) bool { return other.Name == reported || other.Node == reported }
-		isMissing := reported != "" && !slices.ContainsFunc(u.Endpoints, hasName)
+		emqxName := settings.EMQXNames[e.Address]
+		hasName := func(other configs.Endpoint) bool { return other.Name == emqxName || other.Node == emqxName }
+		isMissing := emqxName != "" && !slices.ContainsFunc(u.Endpoints, hasName)
 		if wantsEMQXNames && isMissing && e.Name == "" {
-			e.Name = reported
-			s.edge.setInEndpoint(upstream, i, "name", reported)
+			e.Name = emqxName
+			s.edge.setInEndpoint(upstream, i, "name", emqxName)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (s *Site) MaxPorts(service string) int {
 func listedPorts(endpoints []configs.Endpoint) nodePorts {
 	ports := make(nodePorts)
 	for _, e := range endpoints {
-		if unannounceable(e) == "" {
+		if unannounceableKey(e) == "" {
 			ports.add(e.Node, e.Address)
 		}
 	}

@@ -10,8 +10,11 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// AddSettings adds the node names, the login, fast failover and the live moves that a survey recommends. Call it first, because the agents'
-// files need the names, and the hooks depend on live moves.
+// AddSettings plans the settings that the survey, init's probing of the EMQX nodes, recommends for each upstream: node names, the delivery
+// check (test messages between the nodes), fast failover, and live moves (changing a client's node without disconnecting it).
+//
+// Call it before [Site.AddDiscovery] and [Site.AddHooks]. New agent files copy the node names, and a new hook upstream gets hide_takeovers
+// only if live moves are on.
 func (s *Site) AddSettings(recommended map[string]survey.Settings) {
 	for _, name := range slices.Sorted(maps.Keys(recommended)) {
 		s.addNames(name, recommended[name])
@@ -19,13 +22,14 @@ func (s *Site) AddSettings(recommended map[string]survey.Settings) {
 		s.addFastFailover(name, recommended[name])
 		s.addLiveMoves(name, recommended[name])
 	}
+	// So far, setup.LiveMoves is the flag --live-moves. From here on, it says whether the resulting configuration has live moves.
 	isRequested := s.setup.LiveMoves
 	if s.IsEdge() { // The file of an agent does not show whether its edges move clients live.
 		s.setup.LiveMoves = s.hasUpstream((*configs.Upstream).MovesLive)
 	}
 	if isRequested && s.setup.LiveMoves {
 		for _, f := range s.files() {
-			f.hideTakeovers()
+			f.enableHideTakeovers()
 		}
 	}
 }
@@ -41,10 +45,11 @@ func (s *Site) DeliveryTopics() []string {
 	return topics
 }
 
-// addDeliveryCheck adds a check for a new login or for fast failover. A present check keeps its login unless the new one works.
+// addDeliveryCheck adds a delivery check if the operator has given an MQTT login for it, or if fast failover needs one. An existing check
+// only gets the new login.
 func (s *Site) addDeliveryCheck(upstream string, settings survey.Settings) {
 	check := settings.Delivery
-	isNewLogin := check.On && check.PasswordFile != ""
+	isNewLogin := check.On && check.PasswordFile != "" // On is false if the survey has tried the check without success.
 	lacksCheck := s.Config().Upstreams[upstream].Health.Delivery == nil
 	switch {
 	case lacksCheck && (isNewLogin || settings.FastFailover):
@@ -56,7 +61,8 @@ func (s *Site) addDeliveryCheck(upstream string, settings survey.Settings) {
 	}
 }
 
-// addFastFailover also adds an active check if there is none, because on_down depends on it.
+// addFastFailover makes the edge disconnect the clients of a node that is down or outside its cluster. It also adds an active health check
+// if there is none, because on_down depends on it.
 func (s *Site) addFastFailover(upstream string, settings survey.Settings) {
 	if !settings.FastFailover {
 		return
@@ -76,7 +82,7 @@ func (s *Site) addFastFailover(upstream string, settings survey.Settings) {
 	}
 }
 
-// addLiveMoves keeps a live_move section that the operator has written.
+// addLiveMoves sets move: live, and adds a live_move section unless the operator has written one or EMQX has durable sessions.
 func (s *Site) addLiveMoves(upstream string, settings survey.Settings) {
 	if settings.LiveMove == nil {
 		return

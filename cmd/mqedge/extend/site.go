@@ -17,11 +17,11 @@ type Site struct {
 	say   survey.SayFunc
 
 	edge       *file
-	companions []*file
-	created    []Output
+	companions []*file  // The existing files of agents and sidecars.
+	created    []Output // The new files.
 
-	addedTopics    []string // The topics of the delivery checks that were added.
-	keepsLocalPort bool     // A node on this host is not announced, because a listener has its port.
+	addedTopics      []string // The topics of the delivery checks that were added.
+	skippedLocalNode bool     // A node on this host is not announced, because a listener has its port.
 }
 
 // Open reads a configuration and its companions. The setup says what to add.
