@@ -9,17 +9,19 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// Split divides a report into the upstreams that decide about a rolling restart, which have both devices and the target, and the others.
+// Split divides a report by upstream. An upstream is deciding if it serves MQTT clients and contains the target, the node to restart. Only
+// faults in those upstreams stop a rolling restart.
 func Split(f maintenance.Fitness) (deciding, others maintenance.Fitness) {
 	deciding, others = f, f
 	deciding.Edges, others.Edges = slices.Clone(f.Edges), slices.Clone(f.Edges)
 	for i, e := range f.Edges {
 		decides := make(map[string]bool)
-		for _, one := range Targeted(e) {
-			decides[one.Upstream] = one.Devices
+		for _, ep := range Targeted(e) {
+			servesMQTTClients := ep.Devices
+			decides[ep.Upstream] = servesMQTTClients
 		}
-		deciding.Edges[i].Endpoints = slicesx.Filter(e.Endpoints, func(one endpoint) bool { return decides[one.Upstream] })
-		others.Edges[i].Endpoints = slicesx.Filter(e.Endpoints, func(one endpoint) bool { return !decides[one.Upstream] })
+		deciding.Edges[i].Endpoints = slicesx.Filter(e.Endpoints, func(ep endpoint) bool { return decides[ep.Upstream] })
+		others.Edges[i].Endpoints = slicesx.Filter(e.Endpoints, func(ep endpoint) bool { return !decides[ep.Upstream] })
 	}
 	return deciding, others
 }
@@ -41,17 +43,18 @@ type Cluster struct {
 	Start maintenance.Fitness
 	// Ignored are the names or addresses of nodes that may be unfit or drained.
 	Ignored []string
-	// Earlier are the nodes that will have been restarted by the target's turn. They are assumed to be fit.
+	// Earlier are the nodes that are restarted before the target. They are assumed to be fit.
 	Earlier []string
 }
 
-// UnfitOthers names the other nodes that are unfit, drained, or gone since the start.
+// UnfitOthers names the other nodes that are unfit, drained, or gone since the start. It skips ignored nodes, backups that were already
+// down at the start, and the former addresses of nodes that are still there.
 func (c Cluster) UnfitOthers(f maintenance.Fitness) Findings {
 	return onEachEdge(f, func(e edge) (found []string) {
 		atStart := edgeNamed(c.Start, e.Edge)
-		for _, one := range slices.Concat(e.Endpoints, goneSince(atStart, e)) {
-			isExempt := one.Targeted || c.ignores(one) || wasDownBackup(one, atStart) || hasMoved(one, e)
-			if obstacle := c.obstacleOf(one, e); obstacle != "" && !isExempt {
+		for _, ep := range slices.Concat(e.Endpoints, goneSince(atStart, e)) {
+			isExempt := ep.Targeted || c.ignores(ep) || wasDownBackup(ep, atStart) || isFormerAddress(ep, e)
+			if obstacle := c.obstacleOf(ep, e); obstacle != "" && !isExempt {
 				found = append(found, obstacle)
 			}
 		}
@@ -59,12 +62,13 @@ func (c Cluster) UnfitOthers(f maintenance.Fitness) Findings {
 	})
 }
 
-// Doubtful names the endpoints whose clients a drain would leave, although they may be on the target. It needs a report that is not split.
+// Doubtful names the endpoints that may belong to the target, but whose clients a drain would not move. Pass the whole report, not a part
+// from [Split].
 func (c Cluster) Doubtful(f maintenance.Fitness) Findings {
 	return onEachEdge(f, func(e edge) (found []string) {
-		for _, one := range e.Endpoints {
-			if one.Doubtful && !c.ignores(one) {
-				found = append(found, one.Upstream+" "+one.Endpoint.Endpoint)
+		for _, ep := range e.Endpoints {
+			if ep.Doubtful && !c.ignores(ep) {
+				found = append(found, ep.Upstream+" "+ep.Endpoint.Endpoint)
 			}
 		}
 		return found
@@ -73,45 +77,46 @@ func (c Cluster) Doubtful(f maintenance.Fitness) Findings {
 
 // Remaining returns the number of other nodes that can take the target's clients on this edge.
 func Remaining(f maintenance.Fitness) int {
-	own := f.Edges[0]
+	thisEdge := f.Edges[0] // A report lists this edge first.
 	nodes := make(map[string]bool)
-	for _, one := range own.Endpoints {
-		if !one.Targeted && obstacleOf(one, own) == "" {
-			nodes[NameOf(one)] = true
+	for _, ep := range thisEdge.Endpoints {
+		if !ep.Targeted && obstacleOf(ep, thisEdge) == "" {
+			nodes[NameOf(ep)] = true
 		}
 	}
 	return len(nodes)
 }
 
-// WithoutPrimary names the upstreams in which no fit primary endpoint would be left. Nothing is exempt from that.
+// WithoutPrimary names the upstreams in which no fit primary endpoint would be left. Unlike UnfitOthers, it disregards Ignored.
 func (c Cluster) WithoutPrimary(f maintenance.Fitness) Findings {
-	return emptied(f, "fit primary", func(one endpoint, e edge) bool { return !one.Backup && c.obstacleOf(one, e) == "" })
+	return emptiedUpstreams(f, "fit primary", func(ep endpoint, e edge) bool { return !ep.Backup && c.obstacleOf(ep, e) == "" })
 }
 
-func (c Cluster) obstacleOf(one endpoint, e edge) string {
-	if slices.Contains(c.Earlier, NameOf(one)) {
+func (c Cluster) obstacleOf(ep endpoint, e edge) string {
+	if slices.Contains(c.Earlier, NameOf(ep)) {
 		return ""
 	}
-	return obstacleOf(one, e)
+	return obstacleOf(ep, e)
 }
 
-func (c Cluster) ignores(e endpoint) bool {
-	container, _, _ := strings.Cut(e.Node, "@")
-	names := []string{e.Node, container, e.Name, e.Endpoint.Endpoint}
+func (c Cluster) ignores(ep endpoint) bool {
+	container, _, _ := strings.Cut(ep.Node, "@")
+	names := []string{ep.Node, container, ep.Name, ep.Endpoint.Endpoint}
 	return slices.ContainsFunc(c.Ignored, func(name string) bool { return name != "" && slices.Contains(names, name) })
 }
 
-func wasDownBackup(one endpoint, atStart edge) bool {
+func wasDownBackup(ep endpoint, atStart edge) bool {
 	return slices.ContainsFunc(atStart.Endpoints, func(was endpoint) bool {
 		wasDown := was.Down || hasVerdict(was, delivery.Down)
-		return was.Endpoint == one.Endpoint && was.Backup && wasDown
+		return was.Endpoint == ep.Endpoint && was.Backup && wasDown
 	})
 }
 
-// goneSince returns the endpoints of the nodes that an edge no longer has. Discovery removes a container that crashes.
+// goneSince returns the endpoints of the nodes that an edge no longer has. They must count as unfit, because discovery removes a crashed
+// container instead of reporting it as down.
 func goneSince(before, now edge) (gone []endpoint) {
 	for _, was := range before.Endpoints {
-		remains := slices.ContainsFunc(now.Endpoints, func(e endpoint) bool { return NameOf(e) == NameOf(was) })
+		remains := slices.ContainsFunc(now.Endpoints, func(ep endpoint) bool { return NameOf(ep) == NameOf(was) })
 		if !remains && !was.Gone {
 			gone = append(gone, endpoint{Endpoint: was.Endpoint, Targeted: was.Targeted, Gone: true})
 		}
@@ -119,7 +124,7 @@ func goneSince(before, now edge) (gone []endpoint) {
 	return gone
 }
 
-// edgeNamed returns the part of an edge, or zero.
+// edgeNamed returns one edge's part of the report, or the zero value.
 func edgeNamed(f maintenance.Fitness, name string) edge {
 	if i := slices.IndexFunc(f.Edges, func(e edge) bool { return e.Edge == name }); i >= 0 {
 		return f.Edges[i]

@@ -58,17 +58,17 @@ func Unreported(f maintenance.Fitness) (found Findings, lasting bool) {
 
 // Unfit says why the target is not fit. It does not matter whether the target is drained.
 func Unfit(f maintenance.Fitness) Findings {
-	if len(Targeted(f.Edges[0])) == 0 {
+	if thisEdge := f.Edges[0]; len(Targeted(thisEdge)) == 0 {
 		return Findings{"no upstream of this edge has its endpoints"}
 	}
 	return onEachEdge(f, func(e edge) (found []string) {
-		for _, one := range Targeted(e) {
-			switch fault := faultOf(one); {
-			case hasMoved(one, e):
+		for _, ep := range Targeted(e) {
+			switch fault := faultOf(ep); {
+			case isFormerAddress(ep, e):
 			case fault != "":
 				found = append(found, fault)
-			case one.Delivery != nil && one.Delivery.Unconfirmed:
-				found = append(found, NameOf(one)+" may be outside its cluster, because no other node passes the delivery check")
+			case ep.Delivery != nil && ep.Delivery.Unconfirmed:
+				found = append(found, NameOf(ep)+" may be outside its cluster, because no other node passes the delivery check")
 			}
 		}
 		return found
@@ -80,106 +80,114 @@ func NotServing(f maintenance.Fitness) Findings { return slices.Concat(Drained(f
 
 // Drained says where the target is drained.
 func Drained(f maintenance.Fitness) Findings {
-	return aboutTarget(f, "is drained", func(e endpoint) bool { return e.Drained })
+	return aboutTarget(f, "is drained", func(ep endpoint) bool { return ep.Drained })
 }
 
 // Undrained says where the target is not drained.
 func Undrained(f maintenance.Fitness) Findings {
-	return aboutTarget(f, "is no longer drained", func(e endpoint) bool { return !e.Drained })
+	return aboutTarget(f, "is no longer drained", func(ep endpoint) bool { return !ep.Drained })
 }
 
 // Unchecked names the parts of the target that count as fit only because nothing checks them.
+//
+// An edge notices that a node has stopped in two ways: a connection that it keeps open ends, or an active health check fails. An endpoint
+// is Unobserved if there is no such connection, and Probed if there is such a check.
 func Unchecked(f maintenance.Fitness) Findings {
-	isUnchecked := func(e endpoint) bool { return e.Unobserved && !e.Probed }
+	isUnchecked := func(ep endpoint) bool { return ep.Unobserved && !ep.Probed }
 	return aboutTarget(f, "has an endpoint without an active health check or the delivery check", isUnchecked)
 }
 
-// Unproven names the parts of the target that only an active check watches, and that have not passed a probe within some time. Such a
-// check needs several probes to notice that a server has stopped.
-func Unproven(f maintenance.Fitness, within time.Duration) Findings {
-	return aboutTarget(f, "has not passed a new health check yet", func(e endpoint) bool {
-		passedLately := e.PassedAgo > 0 && e.PassedAgo < within.Seconds()
-		return e.Unobserved && e.Probed && !passedLately
+// Unproven names the parts of the target that only an active health check watches, and that have not passed a probe in the last maxAge.
+// The check reports a server as down only after several failed probes, so one that has just stopped would still look fit.
+func Unproven(f maintenance.Fitness, maxAge time.Duration) Findings {
+	return aboutTarget(f, "has not passed a new health check yet", func(ep endpoint) bool {
+		lastProbePassed := ep.PassedAgo > 0
+		passedLately := lastProbePassed && ep.PassedAgo < maxAge.Seconds()
+		return ep.Unobserved && ep.Probed && !passedLately
 	})
 }
 
 // Emptied names the upstreams that a drain of the target would leave without a fit endpoint.
 func Emptied(f maintenance.Fitness) Findings {
-	return emptied(f, "fit", func(one endpoint, e edge) bool { return obstacleOf(one, e) == "" })
+	return emptiedUpstreams(f, "fit", func(ep endpoint, e edge) bool { return obstacleOf(ep, e) == "" })
 }
 
 // IsPending reports whether a delivery check has no result yet for some node, as in the first seconds of an edge.
 func IsPending(f maintenance.Fitness) bool {
-	isWaiting := func(e endpoint) bool { return !e.Gone && hasVerdict(e, delivery.Waiting) }
+	isWaiting := func(ep endpoint) bool { return !ep.Gone && hasVerdict(ep, delivery.Waiting) }
 	return slices.ContainsFunc(f.Edges, func(e edge) bool { return slices.ContainsFunc(e.Endpoints, isWaiting) })
 }
 
 // Targeted returns the endpoints of the target on one edge.
 func Targeted(e maintenance.EdgeFitness) []maintenance.EndpointFitness {
-	return slicesx.Filter(e.Endpoints, func(e endpoint) bool { return e.Targeted })
+	return slicesx.Filter(e.Endpoints, func(ep endpoint) bool { return ep.Targeted })
 }
 
 // NameOf returns the name of an endpoint's node. An endpoint without one is its own node, and is named by its address.
-func NameOf(e maintenance.EndpointFitness) string { return nameOf(e.Endpoint) }
+func NameOf(ep maintenance.EndpointFitness) string { return nameOf(ep.Endpoint) }
 
-func nameOf(e maintenance.Endpoint) string { return cmp.Or(e.Node, e.Endpoint) }
+func nameOf(ep maintenance.Endpoint) string { return cmp.Or(ep.Node, ep.Endpoint) }
 
 // faultOf says why an endpoint is not fit, or returns "".
-func faultOf(e endpoint) string {
-	switch d := e.Delivery; {
-	case e.Gone:
-		return NameOf(e) + " is gone from upstream " + e.Upstream
+func faultOf(ep endpoint) string {
+	switch d := ep.Delivery; {
+	case ep.Gone:
+		return NameOf(ep) + " is gone from upstream " + ep.Upstream
 	case d == nil, d.Verdict == delivery.Passes:
 	case d.Verdict == delivery.Waiting:
-		return NameOf(e) + " has not passed the delivery check yet"
+		return NameOf(ep) + " has not passed the delivery check yet"
 	case d.Verdict == delivery.Outside:
-		return NameOf(e) + " is outside its cluster: " + d.Reason
+		return NameOf(ep) + " is outside its cluster: " + d.Reason
 	case d.Verdict == delivery.Down:
-		return NameOf(e) + " is down: " + d.Reason
+		return NameOf(ep) + " is down: " + d.Reason
 	default:
-		return NameOf(e) + " fails the delivery check: " + d.Reason
+		return NameOf(ep) + " fails the delivery check: " + d.Reason
 	}
-	if e.Fault == "" {
+	if ep.Fault == "" {
 		return ""
 	}
-	return NameOf(e) + " is not fit in upstream " + e.Upstream + ": " + e.Fault
+	return NameOf(ep) + " is not fit in upstream " + ep.Upstream + ": " + ep.Fault
 }
 
-// obstacleOf says why an endpoint cannot take the clients of the target, or returns "". Its verdict need not be confirmed by another node,
-// because the target may be the only other one, and may be drained precisely because it fails.
-func obstacleOf(one endpoint, e edge) string {
-	if one.Drained {
-		return NameOf(one) + " is drained"
+// obstacleOf says why an endpoint cannot take the clients of the target, or returns "".
+//
+// Unlike [Unfit], it accepts an endpoint whose node is the only one to pass the delivery check (Delivery.Unconfirmed). In a cluster of two,
+// the other node is the target, which may be drained precisely because it fails.
+func obstacleOf(ep endpoint, e edge) string {
+	if ep.Drained {
+		return NameOf(ep) + " is drained"
 	}
-	if isSplitFromDrainedTarget(one, e) {
-		one.Delivery = nil
+	if isSplitFromDrainedTarget(ep, e) {
+		ep.Delivery = nil
 	}
-	return faultOf(one)
+	return faultOf(ep)
 }
 
-// isSplitFromDrainedTarget reports whether an endpoint fails the delivery check only together with a target that is drained. The check
-// blames both of two nodes, which would make it impossible to resume with the one that has returned alone.
-func isSplitFromDrainedTarget(one endpoint, e edge) bool {
+// isSplitFromDrainedTarget reports whether an endpoint's node has lost contact only with the drained target.
+//
+// Suppose that the target restarts without rejoining a cluster of two. The delivery check cannot tell which node is at fault, and gives
+// both the verdict Split. Counting the healthy node as unfit would then keep `rolling-restart --resume` from restarting the target again.
+func isSplitFromDrainedTarget(ep endpoint, e edge) bool {
 	counterparts := slicesx.Filter(e.Endpoints, func(other endpoint) bool {
-		return hasVerdict(other, delivery.Split) && NameOf(other) != NameOf(one)
+		return hasVerdict(other, delivery.Split) && NameOf(other) != NameOf(ep)
 	})
-	inService := func(other endpoint) bool { return !other.Targeted || !other.Drained }
-	return hasVerdict(one, delivery.Split) && len(counterparts) > 0 && !slices.ContainsFunc(counterparts, inService)
+	isNotDrainedTarget := func(other endpoint) bool { return !other.Targeted || !other.Drained }
+	return hasVerdict(ep, delivery.Split) && len(counterparts) > 0 && !slices.ContainsFunc(counterparts, isNotDrainedTarget)
 }
 
-// hasMoved reports whether a gone endpoint is only a former address of a node that its upstream still has.
-func hasMoved(gone endpoint, e edge) bool {
+// isFormerAddress reports whether a gone endpoint is only a former address of a node that its upstream still has.
+func isFormerAddress(gone endpoint, e edge) bool {
 	return gone.Gone && slices.ContainsFunc(e.Endpoints, func(other endpoint) bool {
 		return !other.Gone && other.Upstream == gone.Upstream && NameOf(other) == NameOf(gone)
 	})
 }
 
-func hasVerdict(e endpoint, v delivery.Verdict) bool {
-	return e.Delivery != nil && e.Delivery.Verdict == v
+func hasVerdict(ep endpoint, v delivery.Verdict) bool {
+	return ep.Delivery != nil && ep.Delivery.Verdict == v
 }
 
-// emptied names the upstreams of the target in which no other endpoint is usable. The adjective describes a usable one.
-func emptied(f maintenance.Fitness, adjective string, usable func(endpoint, edge) bool) Findings {
+// emptiedUpstreams names the upstreams of the target in which no other endpoint is usable. The adjective describes a usable one.
+func emptiedUpstreams(f maintenance.Fitness, adjective string, usable func(endpoint, edge) bool) Findings {
 	return onEachEdge(f, func(e edge) (found []string) {
 		for _, leaving := range Targeted(e) {
 			remains := func(other endpoint) bool {
@@ -193,12 +201,12 @@ func emptied(f maintenance.Fitness, adjective string, usable func(endpoint, edge
 	})
 }
 
-// aboutTarget states a predicate about each node of the target that has a matching endpoint.
+// aboutTarget returns the finding "NODE predicate", such as "node2 is drained", for each node of the target that has a matching endpoint.
 func aboutTarget(f maintenance.Fitness, predicate string, matches func(endpoint) bool) Findings {
 	return onEachEdge(f, func(e edge) (found []string) {
-		for _, one := range Targeted(e) {
-			if matches(one) && !hasMoved(one, e) {
-				found = append(found, NameOf(one)+" "+predicate)
+		for _, ep := range Targeted(e) {
+			if matches(ep) && !isFormerAddress(ep, e) {
+				found = append(found, NameOf(ep)+" "+predicate)
 			}
 		}
 		return found

@@ -8,21 +8,24 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// Restart watches a node restart. A command such as reboot returns before the node stops, so that the node is fit proves nothing. The
-// evidence is that the delivery check has had to renew its connection.
+// Restart detects that a node has restarted. A command such as reboot returns before the node stops, so a healthy node may not have
+// restarted yet. Instead, Restart watches the connection that each edge's delivery check keeps to the node, because a restart ends it.
+//
+// A connection has a number, which is unique within a series. An edge begins a new series when it reconnects for its own reasons, as after
+// an upgrade, so only a change within one series is evidence of a restart.
 type Restart struct {
-	node    string
-	before  maintenance.Fitness
-	first   map[string]uint64 // The first connection that was seen in each series.
-	renewed bool              // Some edge has renewed its connection.
+	node            string
+	before          maintenance.Fitness
+	firstConnection map[string]uint64 // The first connection number seen, by series. 0 means not connected.
+	renewed         bool              // Some edge's connection has changed within a series.
 }
 
 // WatchRestart begins with the report from just before the command that restarts the target.
 func WatchRestart(node string, before maintenance.Fitness) *Restart {
-	r := &Restart{node: node, before: before, first: make(map[string]uint64)}
+	r := &Restart{node: node, before: before, firstConnection: make(map[string]uint64)}
 	for _, e := range before.Edges {
 		c := deliveryOf(e).Connection
-		r.first[c.Series] = c.Number
+		r.firstConnection[c.Series] = c.Number
 	}
 	return r
 }
@@ -47,19 +50,22 @@ func (r *Restart) Pending(f maintenance.Fitness) Findings {
 	return nil
 }
 
-// observe notes a connection. The first one of a new process is evidence only if that process has found the node down before.
+// observe looks for evidence of the restart in one edge's state. In a new series, the first number seen is the baseline. If the node
+// is down at that moment, the baseline is 0, so its next connection counts as a change.
 func (r *Restart) observe(state delivery.NodeState) {
 	c := state.Connection
-	switch first, known := r.first[c.Series]; {
-	case c.Number == 0 && state.Verdict != delivery.Down:
+	isConnected := c.Number != 0
+	switch first, known := r.firstConnection[c.Series]; {
+	case !isConnected && state.Verdict != delivery.Down: // This proves nothing.
 	case !known:
-		r.first[c.Series] = c.Number
+		r.firstConnection[c.Series] = c.Number
 	case c.Number != first:
 		r.renewed = true
 	}
 }
 
-// stillConnected objects while an edge has its connection from before the command. A renewal elsewhere was then a fault of the network.
+// stillConnected returns a finding while an edge has its connection from before the command. The node then cannot have restarted, even if
+// a network fault has made another edge reconnect.
 func (r *Restart) stillConnected(e edge) []string {
 	c := deliveryOf(e).Connection
 	if c.Number != 0 && c == deliveryOf(edgeNamed(r.before, e.Edge)).Connection {
@@ -69,7 +75,7 @@ func (r *Restart) stillConnected(e edge) []string {
 }
 
 func (r *Restart) missingEndpoints(e edge) []string {
-	hasItsName := func(one endpoint) bool { return !one.Gone && NameOf(one) == r.node }
+	hasItsName := func(ep endpoint) bool { return !ep.Gone && NameOf(ep) == r.node }
 	had := slicesx.Count(Targeted(edgeNamed(r.before, e.Edge)), hasItsName)
 	has := slicesx.Count(Targeted(e), hasItsName)
 	if has < had {
@@ -80,9 +86,9 @@ func (r *Restart) missingEndpoints(e edge) []string {
 
 // deliveryOf returns what an edge's delivery check knows about the target. It is zero if there is no such check.
 func deliveryOf(e edge) delivery.NodeState {
-	for _, one := range Targeted(e) {
-		if one.Delivery != nil {
-			return *one.Delivery
+	for _, ep := range Targeted(e) {
+		if ep.Delivery != nil {
+			return *ep.Delivery
 		}
 	}
 	return delivery.NodeState{}
