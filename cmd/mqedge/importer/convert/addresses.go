@@ -5,6 +5,11 @@ import (
 	"strings"
 )
 
+var (
+	allIPv4 = netip.PrefixFrom(netip.IPv4Unspecified(), 0)
+	allIPv6 = netip.PrefixFrom(netip.IPv6Unspecified(), 0)
+)
+
 // Addresses is a set of IPv4 and IPv6 addresses. The zero value is empty.
 type Addresses struct{ four, six *tree }
 
@@ -44,11 +49,10 @@ func (a Addresses) Most() bool { return max(a.four.share(), a.six.share()) >= 0.
 // deny takes precedence.
 func (a Addresses) Lists() (allow, deny []netip.Prefix) {
 	if a.Empty() {
-		return nil, Everybody() // an empty allow list would mean everybody
+		return nil, Everybody() // Deny 0.0.0.0/0 and ::/0, because an empty allow list allows all.
 	}
-	all := Everybody()
-	allowed4, other4 := a.four.lists(all[0])
-	allowed6, other6 := a.six.lists(all[1])
+	allowed4, other4 := a.four.lists(allIPv4)
+	allowed6, other6 := a.six.lists(allIPv6)
 	shortest := allowed4.join(allowed6)
 	if other := other4.join(other6); other.len() < shortest.len() {
 		shortest = other
@@ -58,8 +62,7 @@ func (a Addresses) Lists() (allow, deny []netip.Prefix) {
 
 // Prefixes returns the smallest list of prefixes that contains exactly the addresses of a.
 func (a Addresses) Prefixes() []netip.Prefix {
-	all := Everybody()
-	return a.six.prefixes(all[1], a.four.prefixes(all[0], nil))
+	return a.six.prefixes(allIPv6, a.four.prefixes(allIPv4, nil))
 }
 
 // String names the addresses for a message, such as "10.0.0.0/8, 192.0.2.1" or "everybody except 10.0.0.0/8".
@@ -68,16 +71,15 @@ func (a Addresses) String() string { return a.describe("everybody") }
 // Origin is like String, for a message that has the word "from" before it.
 func (a Addresses) Origin() string { return a.describe("everywhere") }
 
-// describe takes the word for all addresses.
-func (a Addresses) describe(all string) string {
+func (a Addresses) describe(wordForAll string) string {
 	allow, deny := a.Lists()
 	switch {
 	case a.Empty():
 		return "nobody"
 	case allow == nil && deny == nil:
-		return all
+		return wordForAll
 	case allow == nil:
-		return all + " except " + enumerate(deny)
+		return wordForAll + " except " + enumerate(deny)
 	case deny == nil:
 		return enumerate(allow)
 	}
@@ -182,7 +184,8 @@ func (l lists) join(other lists) lists {
 	return lists{append(l.allow, other.allow...), append(l.deny, other.deny...)}
 }
 
-// lists returns the shortest lists for t, whose addresses begin with p: if a shorter prefix already allows all of p, and otherwise.
+// lists returns the shortest lists for t, the subtree at prefix p. The first result applies if a shorter prefix already allows all of p,
+// and the second if none does.
 func (t *tree) lists(p netip.Prefix) (allowed, otherwise lists) {
 	switch {
 	case t == nil:

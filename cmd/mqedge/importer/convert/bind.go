@@ -10,64 +10,65 @@ import (
 	"strings"
 )
 
-// Bind is an address that the other program listens on.
+// Bind is an address that the imported nginx or HAProxy listens on.
 type Bind struct {
 	Address string // host:port
 	At      Place
-	Only6   bool   // [::] without IPv4
-	Else    string // an alternative if the address is taken; may be empty
+	Only6   bool   // The address is [::] without IPv4.
+	Else    string // Text to append to the note if the address is taken, or "".
 }
 
-// Claim returns the addresses of binds that no listener uses yet. In mqedge, [::] includes IPv4.
+// Claim reserves for a new listener the addresses of binds that no listener uses yet, and returns them. It omits an address that a
+// wildcard among them covers. In mqedge, [::] also covers IPv4.
 func (d *Draft) Claim(binds []Bind) []string {
 	type claimed struct {
 		Bind
 		host, port string
 	}
-	both := map[string]bool{}
+	requested := map[string]bool{}
 	var claims []claimed
 	for _, b := range binds {
 		host, port, _ := net.SplitHostPort(b.Address)
 		claims = append(claims, claimed{b, host, port})
-		both[b.Address] = true
+		requested[b.Address] = true
 	}
-	// Addresses that include others come first, so that only the included ones are omitted.
-	slices.SortStableFunc(claims, func(a, b claimed) int { return cmp.Compare(breadth(b.host), breadth(a.host)) })
-	var mine []string
+	// Wildcards come first, so that the addresses that they cover are the ones omitted.
+	slices.SortStableFunc(claims, func(a, b claimed) int { return cmp.Compare(wildcardRank(b.host), wildcardRank(a.host)) })
+	var reserved []string
 	for _, b := range claims {
-		if b.host == "0.0.0.0" && both["[::]:"+b.port] {
-			continue // included in the other
+		if b.host == "0.0.0.0" && requested["[::]:"+b.port] {
+			continue
 		}
-		taken, at := d.conflict(b.Address)
+		takenAt, takenAddress := d.findReservedAddress(b.Address)
 		switch {
-		case taken == nil:
+		case takenAt == nil:
 			if d.taken[b.port] == nil {
-				d.taken[b.port] = map[string]claim{}
+				d.taken[b.port] = map[string]placedAddress{}
 			}
-			d.taken[b.port][SameHost(b.host)] = claim{b.Address, b.At}
-			mine = append(mine, b.Address)
-			if b.host == "::" && b.Only6 && !both["0.0.0.0:"+b.port] {
+			d.taken[b.port][SameHost(b.host)] = placedAddress{b.Address, b.At}
+			reserved = append(reserved, b.Address)
+			if b.host == "::" && b.Only6 && !requested["0.0.0.0:"+b.port] {
 				d.Note(b.At, "in mqedge, %s also accepts IPv4 clients: to prevent that, bind to the host's own IPv6 address", b.Address)
 			}
-		case slices.Contains(mine, at):
-			if at != b.Address {
-				d.Detail(b.At, "%s is covered by %s in mqedge, so only the latter address is in bind", b.Address, at)
+		case slices.Contains(reserved, takenAddress):
+			if takenAddress != b.Address {
+				d.Detail(b.At, "%s is covered by %s in mqedge, so only the latter address is in bind", b.Address, takenAddress)
 			}
 		default:
 			d.Stricter(b.At, "%s is left out, because it conflicts with %s at %v and mqedge allows only one listener per address%s",
-				b.Address, at, taken, b.Else)
+				b.Address, takenAddress, takenAt, b.Else)
 		}
 	}
 	for _, b := range binds {
-		if _, at := d.conflict(b.Address); slices.Contains(mine, at) {
-			d.granted[claim{b.Address, b.At}] = at
+		if _, covering := d.findReservedAddress(b.Address); slices.Contains(reserved, covering) {
+			d.listenerAddressOf[placedAddress{b.Address, b.At}] = covering
 		}
 	}
-	return mine
+	return reserved
 }
 
-// breadth is greater for a host that includes others.
-func breadth(host string) int {
+// wildcardRank is greater for a host that covers more addresses, and 0 for a specific host.
+func wildcardRank(host string) int {
 	switch host {
 	case "::":
 		return 2
@@ -77,39 +78,40 @@ func breadth(host string) int {
 	return 0
 }
 
-// claim is an address that a listener uses, and where that is written.
-type claim struct {
+// placedAddress is an address that a listener uses, and where that is written.
+type placedAddress struct {
 	address string
 	at      Place
 }
 
-// conflict returns the place and the address of a listener that conflicts with bind.
-func (d *Draft) conflict(bind string) (*Place, string) {
+// findReservedAddress returns a reserved address that equals bind, covers it or is covered by it, and its place. The place is nil if there
+// is none.
+func (d *Draft) findReservedAddress(bind string) (*Place, string) {
 	host, port, _ := net.SplitHostPort(bind)
 	host = SameHost(host)
-	here := d.taken[port]
-	including := []string{host, "::"}
+	claimsOnPort := d.taken[port]
+	coveringHosts := []string{host, "::"}
 	if !strings.Contains(host, ":") {
-		including = append(including, "0.0.0.0")
+		coveringHosts = append(coveringHosts, "0.0.0.0")
 	}
-	for _, h := range including {
-		if c, is := here[h]; is {
+	for _, h := range coveringHosts {
+		if c, found := claimsOnPort[h]; found {
 			return &c.at, c.address
 		}
 	}
-	if breadth(host) == 0 {
+	if wildcardRank(host) == 0 {
 		return nil, ""
 	}
-	for _, h := range slices.Sorted(maps.Keys(here)) { // which bind would include
+	for _, h := range slices.Sorted(maps.Keys(claimsOnPort)) { // bind is a wildcard, so look for a claimed host that it covers.
 		if host == "::" || !strings.Contains(h, ":") {
-			c := here[h]
+			c := claimsOnPort[h]
 			return &c.at, c.address
 		}
 	}
 	return nil, ""
 }
 
-// SameHost returns the normal form of a host.
+// SameHost returns the canonical form of a host, so that its different spellings compare equal.
 func SameHost(host string) string {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.Unmap().String()
@@ -120,7 +122,7 @@ func SameHost(host string) string {
 	return host
 }
 
-// SameAddress returns the normal form of host:port.
+// SameAddress normalises host:port like [SameHost].
 func SameAddress(a string) string {
 	host, port, _ := net.SplitHostPort(a)
 	return net.JoinHostPort(SameHost(host), port)

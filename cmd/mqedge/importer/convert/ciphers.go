@@ -85,7 +85,7 @@ func opensslSuites() (all []cipherSuite) {
 		{"CAMELLIA256-SHA", "", "DK", "CAMELLIA CAMELLIA256 CBC SHA SHA1 SSLv3 ALL HIGH COMPLEMENTOFDEFAULT"},
 		{"ARIA128-GCM-SHA256", "", "EDK", "ARIA ARIA128 ARIAGCM" + optional},
 		{"ARIA256-GCM-SHA384", "", "EDK", "ARIA ARIA256 ARIAGCM" + optional},
-		// Most builds of OpenSSL lack these, so an import does not enable them. They count only where a file asks for them.
+		// Most builds of OpenSSL lack these, so an import does not enable them. It reports them as unsupported if a file names them.
 		{"DES-CBC3-SHA", "", "ERK", "3DES"},
 		{"RC4-SHA", "", "ERK", "RC4"},
 	} {
@@ -93,7 +93,7 @@ func opensslSuites() (all []cipherSuite) {
 			exchange := exchanges[letter]
 			name := exchange.prefix + cipher.name
 			words := strings.Fields(name + " " + exchange.words + " " + cipher.words)
-			if !slices.Contains(words, "ALL") {
+			if isSelectedOnlyByName := !slices.Contains(words, "ALL"); isSelectedOnlyByName { // 3DES and RC4.
 				words = []string{name, cipher.words}
 			}
 			all = append(all, cipherSuite{name, words, suiteID("TLS_" + exchange.iana + "_WITH_" + cipher.iana)})

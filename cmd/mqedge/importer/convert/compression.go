@@ -12,18 +12,18 @@ import (
 // ExtensionsHeader is the request header in which a WebSocket client offers compression.
 const ExtensionsHeader = "Sec-WebSocket-Extensions"
 
-// lostCompression is not a note that changes the table of ports, because a proxy's file does not show whether EMQX compresses.
+// lostCompression is a general reminder rather than a note about a port, because the imported file does not show whether EMQX compresses.
 const lostCompression = "WebSocket: mqedge turns off compression for MQTT clients of %s, so they need more bandwidth if EMQX has " +
 	"websocket.compress = true; protocol http or tcp would keep compression, but has no MQTT features."
 
-// LoseCompression records that a listener serves some clients as mqtt_ws, which accepts no WebSocket extension, although the original
-// passes their offer of compression on to the broker. The listener must have its addresses.
-func (d *Draft) LoseCompression(l *configs.Listener) { d.uncompressed[l.Bind[0]] = true }
+// LoseCompression records that a listener serves some clients as mqtt_ws, which accepts no WebSocket extension, although nginx or HAProxy
+// passes their offer of compression on to the broker. l.Bind must be set.
+func (d *Draft) LoseCompression(l *configs.Listener) { d.losesCompression[l.Bind[0]] = true }
 
 // listenersLosingCompression returns the names of the recorded listeners that were not left out, in ascending order.
 func (d *Draft) listenersLosingCompression() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.Config.Listeners)), func(name string) bool {
-		return !slices.ContainsFunc(d.Config.Listeners[name].Bind, func(address string) bool { return d.uncompressed[address] })
+		return !slices.ContainsFunc(d.Config.Listeners[name].Bind, func(address string) bool { return d.losesCompression[address] })
 	})
 }
 

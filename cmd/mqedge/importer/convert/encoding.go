@@ -28,8 +28,8 @@ func (d *Draft) replaceInvalidUTF8(v reflect.Value) {
 		}
 		valid := strings.ToValidUTF8(v.String(), string(utf8.RuneError))
 		v.SetString(valid)
-		if !slices.Contains(d.misencoded, valid) {
-			d.misencoded = append(d.misencoded, valid)
+		if !slices.Contains(d.misencodedValues, valid) {
+			d.misencodedValues = append(d.misencodedValues, valid)
 		}
 	case reflect.Pointer:
 		d.replaceInvalidUTF8(v.Elem())

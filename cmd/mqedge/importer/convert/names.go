@@ -6,22 +6,24 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/configs"
 )
 
-// UpstreamName returns a name for an upstream that is only an address: that of the host, if it has one.
+// UpstreamName names an upstream that the imported file gives only as an address: mq for mq.example.com:1883. For an IP address, it uses
+// the listener's scheme and the port, as in mqtt_1883.
 func UpstreamName(address string, l *configs.Listener) string {
 	host, port, _ := net.SplitHostPort(address)
 	if _, err := netip.ParseAddr(SameHost(host)); err == nil {
-		return baseName(l) + "_" + port
+		return scheme(l) + "_" + port
 	}
 	name, _, _ := strings.Cut(host, ".")
 	return name
 }
 
-// baseName returns the scheme of a listener, as in the URLs of clients.
-func baseName(l *configs.Listener) string {
+// scheme returns the URL scheme that a listener's clients use.
+func scheme(l *configs.Listener) string {
 	plain, secure := l.Protocol, l.Protocol
 	switch l.Protocol {
 	case "mqtt":
@@ -41,19 +43,21 @@ func baseName(l *configs.Listener) string {
 	return plain
 }
 
-// listenerName returns the scheme for the first listener, and adds the port for others and for protocol tcp.
+// listenerName names a listener after its scheme. It appends the port if that name is taken, or if the protocol is tcp.
 func (d *Draft) listenerName(l *configs.Listener) string {
 	port := fmt.Sprint(Ports(l.Bind)[0])
 	if l.Protocol == "tcp" {
-		return unused(d.Config.Listeners, d.listeners, baseName(l)+"_"+port, port)
+		return uniqueName(d.Config.Listeners, d.listenerSuffixes, scheme(l)+"_"+port, port)
 	}
-	return unused(d.Config.Listeners, d.listeners, baseName(l), port)
+	return uniqueName(d.Config.Listeners, d.listenerSuffixes, scheme(l), port)
 }
 
-// clean converts a text to a name that needs no quotes in YAML or in a shell.
-func clean(name string) string {
+// sanitiseName converts a text to a name that needs no quotes in YAML or in a shell.
+func sanitiseName(name string) string {
 	name = strings.Map(func(c rune) rune {
-		if c < 0x80 && (c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c == '-' || c == '.') || c >= 0xc0 && c < 0xfffd {
+		isSafeASCII := c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c == '-' || c == '.'
+		isSafeUnicode := c >= 'À' && c < utf8.RuneError // À is the first letter after Latin-1's controls and symbols.
+		if isSafeASCII || isSafeUnicode {
 			return c
 		}
 		return '_'
@@ -61,18 +65,18 @@ func clean(name string) string {
 	return cmp.Or(name, "_")
 }
 
-// numbers has the last number that was added to a name with a port, since thousands may have the same one.
-type numbers map[string]int
+// lastSuffixes has the last number that uniqueName appended to each NAME_PORT. Thousands of names may collide, so the search resumes there.
+type lastSuffixes map[string]int
 
-// unused returns the name, with an addition if it is taken.
-func unused[V any](taken map[string]V, last numbers, name, port string) string {
-	if _, is := taken[name]; !is {
+// uniqueName returns the first of NAME, NAME_PORT, NAME_PORT_2 and so on that is not taken.
+func uniqueName[V any](taken map[string]V, last lastSuffixes, name, port string) string {
+	if _, isTaken := taken[name]; !isTaken {
 		return name
 	}
 	base := name + "_" + port
-	for with := base; ; with = fmt.Sprintf("%s_%d", base, last[base]) {
-		if _, is := taken[with]; !is {
-			return with
+	for candidate := base; ; candidate = fmt.Sprintf("%s_%d", base, last[base]) {
+		if _, isTaken := taken[candidate]; !isTaken {
+			return candidate
 		}
 		last[base] = max(last[base], 1) + 1
 	}

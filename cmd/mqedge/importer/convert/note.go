@@ -37,15 +37,15 @@ const ProtectedPage = "this page is protected, so mqedge's dashboard stays on lo
 type Place struct {
 	File  string
 	Line  int
-	Word  string // the directive
-	Order int    // in which the other program reads it
+	Word  string // The name of the directive.
+	Order int    // Its position in the order in which nginx or HAProxy reads the directives.
 
-	topic string
+	tableLabel string
 }
 
-// About returns the place with a few words that name a difference in the table of ports, where the directive alone would not.
-func (p Place) About(topic string) Place {
-	p.topic = topic
+// About returns p with a short label, which the summary table of ports ([PortTable]) shows instead of the directive's name.
+func (p Place) About(label string) Place {
+	p.tableLabel = label
 	return p
 }
 
@@ -74,8 +74,8 @@ type Note struct {
 	Text      string // why, and what mqedge does instead
 	Detail    bool   // It leaves the reader nothing to decide.
 
-	order int
-	topic string // What the table of ports shows, or "" if the note makes no difference to a port.
+	order      int
+	tableLabel string // What the table of ports shows, or "" if the note makes no difference to a port.
 }
 
 // String returns FILE:LINE: directive: severity: text.
@@ -85,34 +85,34 @@ func (n Note) String() string {
 
 // Note adds information about a place.
 func (d *Draft) Note(at Place, format string, args ...any) {
-	d.add(at, Information, fmt.Sprintf(format, args...), false)
+	d.add(at, Information, fmt.Sprintf(format, args...))
 }
 
 // Detail adds information that leaves the reader nothing to decide.
 func (d *Draft) Detail(at Place, format string, args ...any) {
-	d.add(at, Information, fmt.Sprintf(format, args...), true)
+	d.record(at, Note{Severity: Information, Text: fmt.Sprintf(format, args...), Detail: true})
 }
 
 // Lost adds information about a feature that clients or endpoints will miss, although the same clients are served: a limit, a source
 // address, a header or a check. The table of ports says that they are served without it.
 func (d *Draft) Lost(at Place, feature, format string, args ...any) {
-	d.record(at, Note{Text: fmt.Sprintf(format, args...), topic: "without " + feature})
+	d.record(at, Note{Text: fmt.Sprintf(format, args...), tableLabel: "without " + feature})
 }
 
 // Stricter notes that the result does not serve some clients or requests that the original serves.
 func (d *Draft) Stricter(at Place, format string, args ...any) {
-	d.add(at, Stricter, fmt.Sprintf(format, args...), false)
+	d.add(at, Stricter, fmt.Sprintf(format, args...))
 }
 
-func (d *Draft) add(at Place, s Severity, text string, detail bool) {
-	note := Note{Severity: s, Text: text, Detail: detail}
+func (d *Draft) add(at Place, s Severity, text string) {
+	note := Note{Severity: s, Text: text}
 	if s != Information {
-		note.topic = cmp.Or(at.topic, Quote(at.Word))
+		note.tableLabel = cmp.Or(at.tableLabel, Quote(at.Word))
 	}
 	d.record(at, note)
 }
 
-// record ignores a repeated note, because outer sections are read for every part of them.
+// record ignores a repeated note, because an inherited directive is read once for each server that inherits it.
 func (d *Draft) record(at Place, note Note) {
 	note.File, note.Line, note.Directive, note.order = at.File, at.Line, Quote(at.Word), at.Order
 	if !d.noted[note] {

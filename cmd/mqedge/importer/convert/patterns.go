@@ -10,14 +10,16 @@ import (
 // maxPatterns limits the patterns for one expression.
 const maxPatterns = 64
 
+// Placeholders in the texts of an [expander].
 const (
-	begin = "\x02" // marks where a text begins
-	end   = "\x03"
-	some  = "\x01" // stands for at least one character
+	beginMark = "\x02" // ^
+	endMark   = "\x03" // $
+	oneOrMore = "\x01" // At least one character.
 )
 
-// Patterns returns patterns of mqedge for a regular expression, in which * stands for any characters. exact is false if they also match
-// other texts. There are none if the expression needs more than that.
+// Patterns converts a regular expression to mqedge's patterns, whose only wildcard is *. For example, ^(eu|us)- becomes eu-* and us-*.
+// exact is false if the patterns also match other texts. patterns is nil if wildcards cannot even approximate the expression, or if that
+// takes too many patterns.
 //
 // Where the expression accepts a letter in either case, as with [Aa] or (?i), each spelling gets a pattern. With lowerOnly, only the lower
 // case does. That is enough for host names, whose case mqedge ignores. For other texts the caller must report the lost spellings.
@@ -28,25 +30,25 @@ func Patterns(expression string, lowerOnly bool) (patterns []string, exact bool)
 	}
 	e := expander{exact: true, lowerOnly: lowerOnly}
 	for _, text := range e.texts(parsed) {
-		text, begins := strings.CutPrefix(text, begin)
-		text, ends := strings.CutSuffix(text, end)
+		text, begins := strings.CutPrefix(text, beginMark)
+		text, ends := strings.CutSuffix(text, endMark)
 		if !begins {
 			text = "*" + text
 		}
 		if !ends {
 			text += "*"
 		}
-		if rest, ok := strings.CutPrefix(text, some+"."); ok {
-			text = "*." + rest // no name begins with a dot
+		if rest, ok := strings.CutPrefix(text, oneOrMore+"."); ok {
+			text = "*." + rest // This stays exact, because no name begins with a dot.
 		}
-		if strings.Contains(text, some) {
+		if strings.Contains(text, oneOrMore) {
 			e.exact = false
 		}
-		text = strings.ReplaceAll(text, some, "*")
+		text = strings.ReplaceAll(text, oneOrMore, "*")
 		for strings.Contains(text, "**") {
 			text = strings.ReplaceAll(text, "**", "*")
 		}
-		if text == "" || strings.ContainsFunc(text, Control) { // such as a mark in the middle
+		if text == "" || strings.ContainsFunc(text, Control) { // This catches a ^ or $ in the middle.
 			return nil, false
 		}
 		if !slices.Contains(patterns, text) {
@@ -67,7 +69,7 @@ func (e *expander) texts(re *syntax.Regexp) []string {
 	case syntax.OpLiteral:
 		text := string(re.Rune)
 		switch {
-		case strings.ContainsAny(text, "*"+begin+end+some):
+		case strings.ContainsAny(text, "*"+beginMark+endMark+oneOrMore):
 		case re.Flags&syntax.FoldCase == 0: // The parser also sets this flag for a class such as [Aa].
 			return []string{text}
 		case e.lowerOnly:
@@ -78,9 +80,9 @@ func (e *expander) texts(re *syntax.Regexp) []string {
 	case syntax.OpEmptyMatch:
 		return []string{""}
 	case syntax.OpBeginText, syntax.OpBeginLine:
-		return []string{begin}
+		return []string{beginMark}
 	case syntax.OpEndText, syntax.OpEndLine:
-		return []string{end}
+		return []string{endMark}
 	case syntax.OpCapture:
 		return e.texts(re.Sub[0])
 	case syntax.OpQuest:
@@ -90,38 +92,38 @@ func (e *expander) texts(re *syntax.Regexp) []string {
 		for _, sub := range re.Sub {
 			all = append(all, e.texts(sub)...)
 		}
-		return e.limited(all)
+		return e.failIfTooMany(all)
 	case syntax.OpConcat:
 		all := []string{""}
 		for _, sub := range re.Sub {
-			all = e.joined(all, e.texts(sub))
+			all = e.crossProduct(all, e.texts(sub))
 		}
 		return all
 	case syntax.OpCharClass:
-		if all := characters(re.Rune); all != nil {
+		if all := classMembers(re.Rune); all != nil {
 			return all
 		}
 		e.exact = false
-		return []string{some}
+		return []string{oneOrMore}
 	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
 		e.exact = false
-		return []string{some}
+		return []string{oneOrMore}
 	case syntax.OpStar, syntax.OpPlus, syntax.OpRepeat:
-		return e.repeated(re)
+		return e.repetitionWildcard(re)
 	}
 	e.failed = true
 	return nil
 }
 
-// joined returns each beginning with each ending.
-func (e *expander) joined(beginnings, endings []string) []string {
+// crossProduct concatenates each beginning with each ending.
+func (e *expander) crossProduct(beginnings, endings []string) []string {
 	var all []string
 	for _, ending := range endings {
 		for _, beginning := range beginnings {
 			all = append(all, beginning+ending)
 		}
 	}
-	return e.limited(all)
+	return e.failIfTooMany(all)
 }
 
 // spellings returns a text in every combination of lower and upper case.
@@ -132,20 +134,20 @@ func (e *expander) spellings(text string) []string {
 		if c > unicode.MaxASCII && len(cases) > 1 { // nginx and HAProxy match only the written case, which the parser has dropped.
 			e.failed = true
 		}
-		all = e.joined(all, cases)
+		all = e.crossProduct(all, cases)
 	}
 	return all
 }
 
-// repeated returns the text for any number of characters.
-func (e *expander) repeated(re *syntax.Regexp) []string {
-	of := re.Sub[0]
-	for of.Op == syntax.OpCapture {
-		of = of.Sub[0]
+// repetitionWildcard returns the wildcard for a repetition such as .* or [a-z]+. It fails unless a dot or a class is repeated.
+func (e *expander) repetitionWildcard(re *syntax.Regexp) []string {
+	operand := re.Sub[0]
+	for operand.Op == syntax.OpCapture {
+		operand = operand.Sub[0]
 	}
-	anything := of.Op == syntax.OpAnyChar || of.Op == syntax.OpAnyCharNotNL
+	anything := operand.Op == syntax.OpAnyChar || operand.Op == syntax.OpAnyCharNotNL
 	switch {
-	case !anything && of.Op != syntax.OpCharClass:
+	case !anything && operand.Op != syntax.OpCharClass:
 		e.failed = true
 		return nil
 	case !anything || re.Op == syntax.OpRepeat:
@@ -154,10 +156,10 @@ func (e *expander) repeated(re *syntax.Regexp) []string {
 	if re.Op == syntax.OpStar {
 		return []string{"*"}
 	}
-	return []string{some}
+	return []string{oneOrMore}
 }
 
-func (e *expander) limited(texts []string) []string {
+func (e *expander) failIfTooMany(texts []string) []string {
 	if len(texts) > maxPatterns {
 		e.failed = true
 		return nil
@@ -171,15 +173,17 @@ const (
 	longS      = '\u017f'
 )
 
-// characters returns those of a small class, which is a list of ranges.
-func characters(ranges []rune) []string {
+// classMembers lists the characters of a class, given as pairs of first and last rune. It returns nil if the class is too large, or has a
+// character that a pattern cannot hold.
+func classMembers(ranges []rune) []string {
+	const maxMembers = 10
 	var all []string
 	for i := 0; i < len(ranges); i += 2 {
 		for c := ranges[i]; c <= ranges[i+1]; c++ {
 			if c == kelvinSign || c == longS {
 				continue
 			}
-			if len(all) == 10 || c == '*' || c < ' ' {
+			if len(all) == maxMembers || c == '*' || c < ' ' {
 				return nil
 			}
 			all = append(all, string(c))

@@ -11,20 +11,23 @@ import (
 	"text/tabwriter"
 )
 
+// This file reports what becomes of each imported port. A [Stricter] note means that fewer clients are served than before, and a [Looser]
+// note that more may be served.
+
 // AcceptLeftOutFlag is the command-line flag that fills [Options.AcceptLeftOut].
 const AcceptLeftOutFlag = "accept-left-out"
 
-// Original describes a server or frontend of the other program, whether it is imported or not.
+// Original describes one server, which is an nginx server block or an HAProxy frontend, whether it is imported or not.
 type Original struct {
 	At      Place
 	Sockets []Socket
 	Scope   []Span // The parts of the file that affect its clients.
 	Broker  bool   // It may lead to a broker: see [Stream.Broker].
 	Hooks   bool   // It leads to servers for EMQX's hooks, whose loss counts like that of a broker.
-	Cut     bool   // Its listeners lack the routes to a broker or to those servers.
+	Cut     bool   // The import has dropped its routes to a broker or to hook servers.
 }
 
-// Socket is a line with addresses that the other program listens on.
+// Socket is a listen or bind line.
 type Socket struct {
 	At        Place
 	Addresses []string // host:port. There are none for a Unix socket.
@@ -36,7 +39,7 @@ type Span struct{ First, Last int }
 
 func (s Span) includes(order int) bool { return s.First <= order && order <= s.Last }
 
-// Service says how the clients of a port are served after the import.
+// Service is the column SERVED in the table of ports: how a port's clients are served after the import.
 type Service string
 
 const (
@@ -45,12 +48,12 @@ const (
 	NotAtAll    Service = "not at all"
 )
 
-// Port is a port of the original.
+// Port is a port of the imported configuration.
 type Port struct {
 	Number int
 	UDP    bool
 	Served Service
-	Notes  []string // "FILE:LINE: topic" for the first notes that say how it differs, and … if there are more.
+	Notes  []string // "FILE:LINE: label" for the first notes that say how it differs, and … if there are more.
 
 	from Place // The first line that has it.
 }
@@ -58,7 +61,7 @@ type Port struct {
 // maxNotes keeps the table short.
 const maxNotes = 6
 
-// Account records a server of the original for [Result.Ports] and [Result.LostBrokers].
+// Account records a server for [Result.Ports] and [Result.LostBrokers].
 func (d *Draft) Account(o Original) { d.originals = append(d.originals, o) }
 
 // PortTable returns a table of ports for a terminal, or "" if there are none. Consecutive ports with the same result share a row.
@@ -88,13 +91,14 @@ func PortTable(ports []Port) string {
 	return table.String()
 }
 
-// continues reports whether p follows another port in a range of one line. Other neighbours, such as 8083 and 8084, keep their own rows.
+// continues reports whether p can share a row with previous. Both must come from one line, such as "listen 9000-9009", so that unrelated
+// neighbours like 8083 and 8084 keep their own rows.
 func (p Port) continues(previous Port) bool {
 	return p.Number == previous.Number+1 && p.from == previous.from && p.Served == previous.Served && slices.Equal(p.Notes, previous.Notes)
 }
 
-// listening returns the addresses of the listeners in the result, and whether each terminates TLS.
-func (d *Draft) listening() map[string]bool {
+// tlsByAddress returns the addresses of the listeners in the result, and whether each terminates TLS.
+func (d *Draft) tlsByAddress() map[string]bool {
 	secure := map[string]bool{}
 	for _, l := range d.Config.Listeners {
 		for _, address := range l.Bind {
@@ -104,44 +108,49 @@ func (d *Draft) listening() map[string]bool {
 	return secure
 }
 
-// lostBrokers adds a note for each server that leads to a broker or to hook servers and is left out, and returns the places that are not accepted.
+// lostBrokers adds a note for each server that leads to a broker or to hook servers, but is wholly or partly left out. It returns the
+// FILE:LINE of each one that the operator has not accepted with --accept-left-out.
 func (d *Draft) lostBrokers() (lost []string) {
-	listening := d.listening()
-	risky := map[string]bool{} // These have their own notes, and fail the import anyway.
+	listening := d.tlsByAddress()
+	risky := map[string]bool{} // Addresses left out for a [risk]. They have their own notes, and fail the import anyway.
 	for _, address := range d.leftOut {
 		risky[address] = true
 	}
 	for _, o := range d.originals {
-		var served, missing, blocked bool
+		var anyServed, anyMissing, anyRisky bool
 		for _, s := range o.Sockets {
 			for _, address := range s.Addresses {
-				at := d.granted[claim{address, s.At}]
-				_, is := listening[at]
-				served, missing, blocked = served || is, missing || !is && !s.UDP, blocked || risky[at]
+				bind := d.listenerAddressOf[placedAddress{address: address, at: s.At}]
+				_, served := listening[bind]
+				anyServed = anyServed || served
+				anyMissing = anyMissing || !served && !s.UDP
+				anyRisky = anyRisky || risky[bind]
 			}
 		}
 		text := "clients that may reach a broker here would no longer be served"
 		if !o.Broker {
 			text = "the hook calls of EMQX would no longer be served here"
 		}
+		essential := o.Broker || o.Hooks
+		fullyImported := anyServed && !anyMissing && !o.Cut
 		switch {
-		case !o.Broker && !o.Hooks, served && !missing && !o.Cut, blocked:
-		case d.Empty(): // There is no result to accept. Without even a port, the file was not understood, which is another error.
-			if missing {
+		case !essential, fullyImported, anyRisky: // Nothing to report.
+		case d.Empty(): // There is no result to accept.
+			if anyMissing { // If not even a TCP port was found, the file was not understood, which is a different error.
 				lost = append(lost, d.Origin(o.At))
 			}
-		case d.named(d.acceptLeftOut, o.At):
-			d.extend(o.At, fmt.Sprintf("%s. That is accepted because of --%s", text, AcceptLeftOutFlag))
+		case d.isAccepted(d.acceptLeftOut, o.At):
+			d.appendToNote(o.At, fmt.Sprintf("%s. That is accepted because of --%s", text, AcceptLeftOutFlag))
 		default:
-			d.extend(o.At, fmt.Sprintf("%s; to accept that, add %s", text, d.flagFor(AcceptLeftOutFlag, o.At)))
+			d.appendToNote(o.At, fmt.Sprintf("%s; to accept that, add %s", text, d.flagFor(AcceptLeftOutFlag, o.At)))
 			lost = append(lost, d.Origin(o.At))
 		}
 	}
 	return lost
 }
 
-// extend appends a sentence to the stricter note about a place, or adds such a note. The text must begin with an ASCII letter.
-func (d *Draft) extend(at Place, text string) {
+// appendToNote appends a sentence to the [Stricter] note about a place, or adds such a note. The text must begin with an ASCII letter.
+func (d *Draft) appendToNote(at Place, text string) {
 	for i := range d.notes {
 		if n := &d.notes[i]; n.order == at.Order && n.Severity == Stricter && n.Directive == Quote(at.Word) {
 			n.Text += ". " + strings.ToUpper(text[:1]) + text[1:]
@@ -151,7 +160,7 @@ func (d *Draft) extend(at Place, text string) {
 	d.Stricter(at, "%s", text)
 }
 
-// ports returns what has become of each port of the original, in ascending order.
+// ports returns what has become of each port, in ascending order.
 func (d *Draft) ports() []Port {
 	type key struct {
 		number int
@@ -162,8 +171,9 @@ func (d *Draft) ports() []Port {
 		served bool
 		notes  []Note
 	}
-	changes := slices.DeleteFunc(slices.Clone(d.Notes()), func(n Note) bool { return n.topic == "" })
-	listening, states := d.listening(), map[key]*state{}
+	affectsNoPort := func(n Note) bool { return n.tableLabel == "" }
+	changes := slices.DeleteFunc(slices.Clone(d.Notes()), affectsNoPort)
+	listening, states := d.tlsByAddress(), map[key]*state{}
 	for _, o := range d.originals {
 		for _, s := range o.Sockets {
 			for _, address := range s.Addresses {
@@ -171,13 +181,13 @@ func (d *Draft) ports() []Port {
 				number, _ := strconv.Atoi(text)
 				p := cmp.Or(states[key{number, s.UDP}], &state{from: s.At})
 				states[key{number, s.UDP}] = p
-				_, at := d.conflict(address)
-				secure, served := listening[at]
+				_, bind := d.findReservedAddress(address) // Unlike in lostBrokers, a listener from another server counts too.
+				secure, served := listening[bind]
 				served = served && !s.UDP
 				p.served = p.served || served
-				notes := o.concerning(s, changes, served && !secure)
+				notes := o.notesFor(s, changes, served && !secure)
 				if !served {
-					notes = o.causes(notes)
+					notes = o.whyNotServed(notes)
 				}
 				p.notes = append(p.notes, notes...)
 			}
@@ -188,7 +198,7 @@ func (d *Draft) ports() []Port {
 		return cmp.Or(a.number-b.number, states[a].from.Order-states[b].from.Order)
 	}) {
 		p := states[k]
-		port := Port{Number: k.number, UDP: k.udp, Served: AsBefore, Notes: d.topics(p.notes), from: p.from}
+		port := Port{Number: k.number, UDP: k.udp, Served: AsBefore, Notes: d.tableLines(p.notes), from: p.from}
 		switch {
 		case !p.served:
 			port.Served = NotAtAll
@@ -200,14 +210,15 @@ func (d *Draft) ports() []Port {
 	return all
 }
 
-// concerning returns the first notes in each part of the scope that concern a socket. The notes must be sorted.
-func (o Original) concerning(s Socket, notes []Note, plain bool) (found []Note) {
+// notesFor returns the first notes in each span of o.Scope, except those about o's other sockets. The notes must be sorted.
+func (o Original) notesFor(s Socket, notes []Note, skipTLS bool) (found []Note) {
+	const maxPerSpan = 4 * maxNotes // More than the table shows, because some are filtered out later.
 	for _, span := range o.Scope {
 		i, _ := slices.BinarySearchFunc(notes, span.First, func(n Note, order int) int { return n.order - order })
-		for limit := len(found) + 4*maxNotes; i < len(notes) && notes[i].order <= span.Last && len(found) < limit; i++ {
+		for limit := len(found) + maxPerSpan; i < len(notes) && notes[i].order <= span.Last && len(found) < limit; i++ {
 			n := notes[i]
-			ofOther := n.order != s.At.Order && slices.ContainsFunc(o.Sockets, func(other Socket) bool { return other.At.Order == n.order })
-			if !ofOther && (!plain || !n.aboutTLS()) {
+			ofOtherSocket := n.order != s.At.Order && slices.ContainsFunc(o.Sockets, func(other Socket) bool { return other.At.Order == n.order })
+			if !ofOtherSocket && (!skipTLS || !n.aboutTLS()) {
 				found = append(found, n)
 			}
 		}
@@ -215,41 +226,45 @@ func (o Original) concerning(s Socket, notes []Note, plain bool) (found []Note) 
 	return found
 }
 
-// causes returns those of the notes about a socket that can say why it is not served, or else one that points to the server. A stricter
-// note about an inherited setting only describes the sockets that are served.
-func (o Original) causes(notes []Note) []Note {
+// whyNotServed filters a socket's notes down to those that can explain why it is not served. If none is left, it returns a note that points
+// to the server. A [Stricter] note about an inherited setting is no explanation, because it describes only the sockets that are served.
+func (o Original) whyNotServed(notes []Note) []Note {
 	i := slices.IndexFunc(o.Scope, func(s Span) bool { return s.includes(o.At.Order) })
 	notes = slices.DeleteFunc(notes, func(n Note) bool {
 		isInherited := i >= 0 && !o.Scope[i].includes(n.order)
 		return n.Severity == Information || n.Severity == Stricter && isInherited
 	})
 	if len(notes) == 0 {
-		return []Note{{File: o.At.File, Line: o.At.Line, order: o.At.Order, topic: Quote(o.At.Word)}}
+		return []Note{{File: o.At.File, Line: o.At.Line, order: o.At.Order, tableLabel: Quote(o.At.Word)}}
 	}
 	return notes
 }
 
-// aboutTLS reports whether a note is about a directive for the termination of TLS, which both programs name in the same way.
+// aboutTLS reports whether a note is about a directive for the termination of TLS, such as ssl_ciphers, tune.ssl.lifetime or maxsslconn.
 func (n Note) aboutTLS() bool {
 	if strings.HasPrefix(n.Directive, "maxssl") {
 		return true
 	}
-	return strings.HasPrefix(strings.TrimPrefix(strings.TrimPrefix(n.Directive, "default "), "tune."), "ssl") && n.Directive != "ssl_preread" &&
-		!strings.HasPrefix(n.Directive, "ssl-server") && !strings.HasPrefix(n.Directive, "ssl-default-server")
+	name := strings.TrimPrefix(strings.TrimPrefix(n.Directive, "default "), "tune.")
+	isForPassthrough := n.Directive == "ssl_preread"
+	isForEndpoints := strings.HasPrefix(n.Directive, "ssl-server") || strings.HasPrefix(n.Directive, "ssl-default-server")
+	return strings.HasPrefix(name, "ssl") && !isForPassthrough && !isForEndpoints
 }
 
-// topics returns the different places and topics of notes. Lost features come last, so that they do not displace a note about who is served.
-func (d *Draft) topics(notes []Note) (all []string) {
+// tableLines formats notes for [Port.Notes], without duplicates. [Information] comes last, so that it does not displace a note about who is
+// served.
+func (d *Draft) tableLines(notes []Note) (all []string) {
+	priority := func(n Note) Severity { return min(n.Severity, Stricter) } // Information < Stricter < Looser; the last two rank alike.
 	slices.SortStableFunc(notes, func(a, b Note) int {
-		return cmp.Or(cmp.Compare(min(b.Severity, Stricter), min(a.Severity, Stricter)), a.order-b.order)
+		return cmp.Or(cmp.Compare(priority(b), priority(a)), a.order-b.order)
 	})
 	for _, n := range notes {
-		switch topic := d.Origin(Place{File: n.File, Line: n.Line}) + ": " + n.topic; {
-		case slices.Contains(all, topic):
+		switch line := d.Origin(Place{File: n.File, Line: n.Line}) + ": " + n.tableLabel; {
+		case slices.Contains(all, line):
 		case len(all) == maxNotes:
 			return append(all, "…")
 		default:
-			all = append(all, topic)
+			all = append(all, line)
 		}
 	}
 	return all

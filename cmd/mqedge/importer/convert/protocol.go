@@ -8,20 +8,20 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// Stream has the properties of a listener from which its protocol is guessed.
+// Stream has the evidence from which a listener's protocol is guessed, because an nginx or HAProxy file rarely says what a port carries.
 type Stream struct {
-	Said          string   // the protocol that the operator chose for all; "" for none
-	Front, Behind []int    // the ports of the listener, and those of the endpoints
-	Names         []string // of upstreams and hosts
-	TLS           bool     // terminated at the listener
-	TLSBehind     bool     // used for connections to the endpoints
-	Passed        bool     // TLS is inspected and passed on
-	MQTT          bool     // there are directives that read MQTT
-	OnlyMQTT      bool     // they refuse other clients, or choose the endpoints
-	WebSocket     bool     // there are directives about WebSocket
-	MQTTPath      bool     // requests are selected by, or sent to, a path for which [MQTTPath] is true
-	HTTP          bool     // it is parsed as HTTP, so TLS is not passed on
-	UDP           bool     // it has no TCP port
+	Said          string   // The value of --protocol, or "".
+	Front, Behind []int    // The listener's ports, and the endpoints' ports.
+	Names         []string // The names of upstreams and hosts.
+	TLS           bool     // The listener terminates TLS.
+	TLSBehind     bool     // Connections to the endpoints use TLS.
+	Passed        bool     // Directives such as ssl_preread inspect TLS that is passed through.
+	MQTT          bool     // Directives read MQTT.
+	OnlyMQTT      bool     // The MQTT directives refuse other clients, or choose the endpoints.
+	WebSocket     bool     // Directives mention WebSocket.
+	MQTTPath      bool     // Requests are selected by, or sent to, a path for which [MQTTPath] is true.
+	HTTP          bool     // The proxy parses HTTP, which rules out TLS passthrough.
+	UDP           bool     // There is no TCP port.
 }
 
 // Add adds the name and the port of a destination, which is a name with or without a port.
@@ -40,23 +40,26 @@ func (s *Stream) Add(destination string) {
 	}
 }
 
-// Broker reports whether the clients may be those of a broker. It needs less evidence than [Stream.Protocol], because a mistake only asks the
-// operator for a flag. A TCP stream counts unless its ports are those of another service.
+// Broker reports whether the listener may lead to a broker. It needs less evidence than [Stream.Protocol], because a false positive is
+// cheap: the operator may have to add --accept-left-out. A TCP stream counts unless its ports belong to another service.
 func (s Stream) Broker() bool {
-	named := slices.ContainsFunc(s.Names, namesBroker) && !slices.ContainsFunc(s.Names, namesDashboard)
+	listenerPorts, endpointPorts := s.Front, s.Behind
+	hasBrokerName := slices.ContainsFunc(s.Names, namesBroker) && !slices.ContainsFunc(s.Names, namesDashboard)
 	switch {
-	case all(s.Behind, DashboardPort):
+	case allPortsAre(endpointPorts, DashboardPort):
 		return false
-	case s.MQTT, s.MQTTPath, slices.ContainsFunc(s.Behind, mqttPort), slices.ContainsFunc(s.Behind, webSocketPort):
+	case s.MQTT, s.MQTTPath, slices.ContainsFunc(endpointPorts, mqttPort), slices.ContainsFunc(endpointPorts, webSocketPort):
 		return true
 	case s.HTTP:
-		return named || slices.Contains(s.Behind, mosquittoWebSocket)
+		return hasBrokerName || slices.Contains(endpointPorts, mosquittoWebSocket)
 	case s.UDP:
-		return named
-	case slices.ContainsFunc(s.Front, mqttPort):
+		return hasBrokerName
+	case slices.ContainsFunc(listenerPorts, mqttPort):
 		return true
 	}
-	return !all(s.Behind, otherPort) && !all(s.Front, otherPort) && (named || !all(s.Behind, httpPort))
+	isOtherService := allPortsAre(endpointPorts, otherServicePort) || allPortsAre(listenerPorts, otherServicePort)
+	isWebServer := allPortsAre(endpointPorts, httpPort) && !hasBrokerName
+	return !isOtherService && !isWebServer
 }
 
 // TLSPassed is the reason why a listener that does not terminate TLS has protocol tcp.
@@ -65,51 +68,56 @@ const TLSPassed = "TLS is passed through unchanged"
 // mayBeMQTT is the reason why a listener has protocol tcp although nothing speaks against MQTT.
 const mayBeMQTT = "if this is MQTT, write mqtt to enable the MQTT features"
 
-// Protocol decides the protocol of a listener, because the configuration of a proxy for TCP does not contain it. why is set if an operator should
-// check the result. In doubt it is tcp, which always works like the other program. The rules, in this order:
+// Protocol guesses the protocol of a listener. why is set if the operator should check the result. In doubt the protocol is tcp, which
+// always works like the old proxy. The first matching rule applies:
 //
-//  1. TLS that does not end here, by ports or the words wss and mqtts in names, can only be passed on: tcp, and why is
-//     TLSPassed.
-//  2. Directives for MQTT: mqtt. Those that only read it do not count if the ports of the endpoints are for something else, because they are
-//     often copied or inherited, and do no harm there.
-//  3. Enough evidence of plain MQTT: mqtt. See [Stream.mqtt].
-//  4. Enough evidence of MQTT over WebSocket: mqtt_ws. See [Stream.webSocket].
-//  5. tcp.
+//  1. TLS passthrough, as shown by directives, ports, or the words wss and mqtts in names: tcp, and why is TLSPassed.
+//  2. The operator's choice, s.Said.
+//  3. Directives for MQTT: mqtt. Directives that only read MQTT do not count if the endpoints' ports are for something else, because such
+//     directives are often copied or inherited, and do no harm there.
+//  4. Enough evidence of plain MQTT: mqtt. See [Stream.isMQTT].
+//  5. Enough evidence of MQTT over WebSocket: mqtt_ws. See [Stream.isWebSocket].
+//  6. tcp.
 func (s Stream) Protocol() (protocol, why string) {
-	endsHere := s.TLS || len(s.Behind) > 0 && all(s.Behind, plainMQTT, plainWebSocket)
-	passed := all(s.Behind, secure) && !s.TLSBehind || !endsHere && slices.ContainsFunc(s.Front, secure) ||
-		!endsHere && !s.TLSBehind && slices.ContainsFunc(s.Names, namesTLS)
-	if !s.TLS && !s.HTTP && (passed || s.Passed) {
+	listenerPorts, endpointPorts := s.Front, s.Behind
+	hasPlaintextEndpoints := allPortsAre(endpointPorts, plainMQTT, plainWebSocket)
+	tlsByDirective := s.Passed
+	tlsByEndpointPorts := allPortsAre(endpointPorts, tlsPort) && !s.TLSBehind
+	tlsByListenerPort := !hasPlaintextEndpoints && slices.ContainsFunc(listenerPorts, tlsPort)
+	tlsByName := !hasPlaintextEndpoints && !s.TLSBehind && slices.ContainsFunc(s.Names, namesTLS)
+	if !s.TLS && !s.HTTP && (tlsByEndpointPorts || tlsByListenerPort || tlsByName || tlsByDirective) {
 		return "tcp", TLSPassed
 	}
-	if s.Said != "" {
-		return s.Said, ""
+	if operatorsChoice := s.Said; operatorsChoice != "" {
+		return operatorsChoice, ""
 	}
-	silent := !slices.ContainsFunc(s.Behind, webSocketPort) && !slices.ContainsFunc(s.Behind, otherPort) && !slices.ContainsFunc(s.Behind, httpPort)
-	webSocket, doubtful := s.webSocket(silent)
+	neutralEndpoints := !slices.ContainsFunc(endpointPorts, webSocketPort) && !slices.ContainsFunc(endpointPorts, otherServicePort) &&
+		!slices.ContainsFunc(endpointPorts, httpPort)
+	mqttByDirective := s.OnlyMQTT || s.MQTT && neutralEndpoints && !slices.ContainsFunc(endpointPorts, oftenWebSocket)
+	webSocket, mayBeWebSocket := s.isWebSocket(neutralEndpoints)
 	switch {
-	case s.OnlyMQTT, s.MQTT && silent && !slices.ContainsFunc(s.Behind, oftenWebSocket), s.mqtt(silent):
+	case mqttByDirective, s.isMQTT(neutralEndpoints):
 		return "mqtt", ""
 	case webSocket:
 		return "mqtt_ws", ""
-	case slices.ContainsFunc(s.Behind, otherPort), slices.ContainsFunc(s.Front, otherPort):
+	case slices.ContainsFunc(endpointPorts, otherServicePort), slices.ContainsFunc(listenerPorts, otherServicePort):
 		return "tcp", ""
-	case doubtful:
+	case mayBeWebSocket:
 		return "tcp", "if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features; if a tunnel, CDN or HTTP load " +
 			"balancer in front appends to X-Forwarded-For, also list it in websocket.trust_forwarded, or EMQX sees all its clients at one address"
 	}
 	return "tcp", mayBeMQTT
 }
 
-// Protocol is [Stream.Protocol] for a listener that has its addresses. Where the file leaves MQTT open, [Options.SpeakMQTT] decides.
-// [Options.SpeakOther] overrules a guess, but neither the operator nor directives that refuse other clients.
+// Protocol is [Stream.Protocol], corrected by the results of probing the endpoints. l.Bind must be set. An undecided listener gets
+// mqtt if it is listed in [Options.SpeakMQTT]. One in [Options.SpeakOther] gets tcp, unless --protocol or s.OnlyMQTT has decided.
 func (d *Draft) Protocol(s Stream, l *configs.Listener) (protocol, why string) {
 	protocol, why = s.Protocol()
 	isGuess := protocol != "tcp" && s.Said == "" && !s.OnlyMQTT
 	if isGuess && len(l.Bind) > 0 && slices.Contains(d.speakOther, l.Bind[0]) {
 		return "tcp", "the endpoints respond in another protocol than " + protocol
 	}
-	if isOpen := why == mayBeMQTT && s.Broker() && len(l.Bind) > 0; !isOpen {
+	if isUndecided := why == mayBeMQTT && s.Broker() && len(l.Bind) > 0; !isUndecided {
 		return protocol, why
 	}
 	if slices.Contains(d.speakMQTT, l.Bind[0]) {
@@ -129,38 +137,46 @@ func (d *Draft) NoteProtocol(at Place, why string, comments map[string]string) {
 	}
 }
 
-// mqtt reports whether the listener is for plain MQTT. Endpoints on the ports that IANA has registered for it are enough. Any other port is
-// also used for WebSocket or for other services, so it needs a second piece of evidence. silent means that the ports of the endpoints say nothing.
-func (s Stream) mqtt(silent bool) bool {
-	if s.WebSocket || s.MQTTPath || slices.ContainsFunc(s.Names, namesWebSocket) || slices.ContainsFunc(s.Front, webSocketPort) || slices.Contains(s.Front, mosquittoWebSocket) {
+// isMQTT reports whether the listener is for plain MQTT. Endpoints on the ports that IANA has registered for it are enough. Any other port
+// is also used for WebSocket or for other services, so it needs a second piece of evidence. neutralEndpoints means that no endpoint has a
+// port for WebSocket, HTTP or another service.
+func (s Stream) isMQTT(neutralEndpoints bool) bool {
+	listenerPorts, endpointPorts := s.Front, s.Behind
+	mentionsWebSocket := s.WebSocket || s.MQTTPath || slices.ContainsFunc(s.Names, namesWebSocket)
+	if mentionsWebSocket || slices.ContainsFunc(listenerPorts, webSocketPort) || slices.Contains(listenerPorts, mosquittoWebSocket) {
 		return false
 	}
-	front, broker := all(s.Front, mqttPort), slices.ContainsFunc(s.Names, namesBroker)
+	listensOnMQTTPorts, hasBrokerName := allPortsAre(listenerPorts, mqttPort), slices.ContainsFunc(s.Names, namesBroker)
 	switch {
-	case all(s.Behind, mqttPort) && all(s.Behind, oftenWebSocket):
-		return all(s.Front, registeredMQTT)
-	case all(s.Behind, mqttPort):
-		return front || broker || all(s.Behind, registeredMQTT)
+	case allPortsAre(endpointPorts, mqttPort) && allPortsAre(endpointPorts, oftenWebSocket): // 1884 and 8884 are used for both.
+		return allPortsAre(listenerPorts, registeredMQTT)
+	case allPortsAre(endpointPorts, mqttPort):
+		return listensOnMQTTPorts || hasBrokerName || allPortsAre(endpointPorts, registeredMQTT)
 	}
-	return silent && front && broker && !slices.ContainsFunc(s.Behind, oftenWebSocket)
+	return neutralEndpoints && listensOnMQTTPorts && hasBrokerName && !slices.ContainsFunc(endpointPorts, oftenWebSocket)
 }
 
-// webSocket reports whether the listener is for MQTT over WebSocket. Brokers have ports for it that others use too, and names can be about
-// other services. silent means that the ports of the endpoints say nothing.
-func (s Stream) webSocket(silent bool) (sure, doubtful bool) {
-	behind, front := all(s.Behind, webSocketPort), silent && all(s.Front, webSocketPort)
-	named := s.WebSocket || s.MQTTPath || slices.ContainsFunc(s.Names, namesWebSocket)
-	broker := slices.ContainsFunc(s.Names, namesBroker)
+// isWebSocket reports whether the listener is surely, or possibly, for MQTT over WebSocket. One hint is rarely enough, because other
+// services use the same ports and similar names.
+func (s Stream) isWebSocket(neutralEndpoints bool) (sure, possible bool) {
+	listenerPorts, endpointPorts := s.Front, s.Behind
+	endpointsOnWebSocketPorts := allPortsAre(endpointPorts, webSocketPort)
+	listensOnWebSocketPorts := neutralEndpoints && allPortsAre(listenerPorts, webSocketPort)
+	mentionsWebSocket := s.WebSocket || s.MQTTPath || slices.ContainsFunc(s.Names, namesWebSocket)
+	hasBrokerName := slices.ContainsFunc(s.Names, namesBroker)
 	switch {
-	case behind:
-		sure = broker || named || all(s.Behind, rabbitWebSocket) || s.TLS && all(s.Front, secureWebSocket)
-	case slices.ContainsFunc(s.Behind, DashboardPort), slices.ContainsFunc(s.Names, namesDashboard):
+	case endpointsOnWebSocketPorts:
+		listensForWSS := s.TLS && allPortsAre(listenerPorts, secureWebSocket)
+		sure = hasBrokerName || mentionsWebSocket || allPortsAre(endpointPorts, rabbitWebSocket) || listensForWSS
+	case slices.ContainsFunc(endpointPorts, DashboardPort), slices.ContainsFunc(s.Names, namesDashboard):
 	case s.HTTP:
-		sure = s.MQTTPath && (broker || s.WebSocket) || broker && (front || s.WebSocket && !slices.ContainsFunc(s.Behind, otherPort))
-	default: // A stream may also carry plain MQTT, which a test for WebSocket even suggests.
-		sure = front && named && broker && !slices.ContainsFunc(s.Behind, mqttPort)
+		sureByPath := s.MQTTPath && (hasBrokerName || s.WebSocket)
+		sureByName := hasBrokerName && (listensOnWebSocketPorts || s.WebSocket && !slices.ContainsFunc(endpointPorts, otherServicePort))
+		sure = sureByPath || sureByName
+	default: // A TCP stream that mentions WebSocket may carry plain MQTT too, so all hints must agree.
+		sure = listensOnWebSocketPorts && mentionsWebSocket && hasBrokerName && !slices.ContainsFunc(endpointPorts, mqttPort)
 	}
-	return sure, behind || front || named
+	return sure, endpointsOnWebSocketPorts || listensOnWebSocketPorts || mentionsWebSocket
 }
 
 // MQTTPath reports whether the last segment of a path, or of a pattern for paths, is mqtt. /zigbee2mqtt and /mqtt-admin are web applications.
@@ -169,7 +185,8 @@ func MQTTPath(path string) bool {
 	return strings.HasSuffix(strings.TrimRight(strings.ToLower(path), "/*?.()"), "/mqtt")
 }
 
-func all(ports []int, kinds ...func(int) bool) bool {
+// allPortsAre reports whether each port passes at least one of the tests. It is false if there are no ports.
+func allPortsAre(ports []int, kinds ...func(int) bool) bool {
 	for _, port := range ports {
 		if !slices.ContainsFunc(kinds, func(is func(int) bool) bool { return is(port) }) {
 			return false
@@ -178,24 +195,24 @@ func all(ports []int, kinds ...func(int) bool) bool {
 	return len(ports) > 0
 }
 
-// The ports are those of EMQX, and variants for several nodes on one host: 11883, 21883. 15675 and 15676 are those of RabbitMQ for MQTT over
-// WebSocket.
-
 // mosquittoWebSocket is the port that Mosquitto's examples use for WebSocket. Other services use it too.
 const mosquittoWebSocket = 9001
 
-// oftenWebSocket reports whether brokers other than EMQX often have a port for WebSocket, although it has other uses too: Mosquitto's, also
-// as an add-on of Home Assistant, and HiveMQ's.
+// oftenWebSocket reports whether Mosquitto, its Home Assistant add-on or HiveMQ often uses this port for WebSocket. These ports have other
+// uses too.
 func oftenWebSocket(port int) bool {
 	return port == mosquittoWebSocket || port == 1884 || port == 8884 || port == 8000
 }
 
+// rabbitWebSocket reports whether RabbitMQ uses this port for MQTT over WebSocket.
 func rabbitWebSocket(port int) bool { return port == 15675 || port == 15676 }
 
 // DashboardPort reports whether a port is that of EMQX's or RabbitMQ's dashboard, whose upstream often has a broker's name.
 func DashboardPort(port int) bool { return port == 18083 || port == 18084 || port == 15672 }
 
 func registeredMQTT(port int) bool { return port == 1883 || port == 8883 }
+
+// These match EMQX's default ports, variants such as 11883 for several nodes on one host, and RabbitMQ's WebSocket ports.
 
 func plainMQTT(port int) bool { return port == 1884 || port%10000 == 1883 }
 func plainWebSocket(port int) bool {
@@ -207,19 +224,19 @@ func secureWebSocket(port int) bool { return port == 15676 || port%10000 == 8084
 
 func mqttPort(port int) bool      { return plainMQTT(port) || secureMQTT(port) }
 func webSocketPort(port int) bool { return plainWebSocket(port) || secureWebSocket(port) }
-func secure(port int) bool {
+func tlsPort(port int) bool {
 	return secureMQTT(port) || secureWebSocket(port) || port == 443 || port == 8443
 }
 
 // httpPort reports whether a port is for HTTP. It may also be used for MQTT, with and without WebSocket.
 func httpPort(port int) bool { return port == 80 || port == 443 || port == 8443 }
 
-// otherPort reports whether a port is for another service near a broker: its dashboard and API, databases, SSH.
-func otherPort(port int) bool {
+// otherServicePort reports whether a port is for another service near a broker: its dashboard and API, databases, SSH.
+func otherServicePort(port int) bool {
 	return DashboardPort(port) || slices.Contains([]int{22, 25, 53, 3306, 5432, 5672, 6379, 8080, 8081, 9000, 9092, 27017}, port)
 }
 
-// namesBroker reports whether a word of a name begins with that of the protocol or of a broker. Digits belong to words here, so zigbee2mqtt does not count.
+// namesBroker reports whether a word of name begins with mqtt or a broker's name. Digits do not split words, so zigbee2mqtt does not count.
 func namesBroker(name string) bool {
 	parts := strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
 	return slices.ContainsFunc([]string{"mqtt", "emq", "mosquitto", "hivemq", "vernemq", "nanomq", "rabbit"}, func(broker string) bool {

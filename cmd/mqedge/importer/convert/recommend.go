@@ -21,14 +21,14 @@ func (d *Draft) clusters() map[string]string {
 			u := d.Config.Upstreams[name]
 			several := u != nil && (len(u.Endpoints) > 1 || u.DNS != nil)
 			if several && (protocol == "mqtt" || protocol == "mqtt_ws") {
-				found[name] = max(found[name], protocol)
+				found[name] = max(found[name], protocol) // mqtt_ws wins over mqtt.
 			}
 		}
 	}
 	return found
 }
 
-// noteSharedHosts adds a note for each upstream in which several brokers have the same host, and no node.
+// noteSharedHosts adds a note for each upstream in which several endpoints without a node key have the same host.
 func (d *Draft) noteSharedHosts() {
 	for _, name := range slices.Sorted(maps.Keys(d.clusters())) {
 		count := map[string]int{}
@@ -46,7 +46,7 @@ func (d *Draft) noteSharedHosts() {
 }
 
 // recommend adds the missing recommended keys as a comment at the end of each upstream with several brokers. It relies on the layout of
-// [configs.Config.Short], in which an empty line ends an upstream, and health is its last key.
+// [configs.Config.Short], in which an empty line ends an upstream, and health is its last key. deliveryLines is from [Findings].
 func (d *Draft) recommend(printed []byte, deliveryLines map[string]string) []byte {
 	clusters, inUpstreams := d.clusters(), false
 	blocks := strings.Split(strings.TrimSuffix(string(printed), "\n"), "\n\n")

@@ -8,17 +8,17 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// TLSLimits says what holds for every listener that terminates TLS.
+// TLSLimits is a general caveat about listeners that terminate TLS.
 const TLSLimits = "TLS: mqedge has no cipher suites with DHE, CCM, CAMELLIA, ARIA, or AES-256 with CBC and SHA-2, and it refuses " +
 	"TLS 1.0 and 1.1 unless tls.min_version allows them. Devices that support nothing else cannot connect."
 
-// forwardedAddress says what holds for every listener that passes on WebSockets. By default, nginx and HAProxy keep the X-Forwarded-For of a
+// forwardedAddress is a general caveat about listeners that pass on WebSockets. By default, nginx and HAProxy keep the X-Forwarded-For of a
 // proxy in front, and EMQX takes its first address. A file does not show whether there is such a proxy, so only the operator can decide.
 const forwardedAddress = "WebSocket: unless mqedge trusts the sender, it replaces X-Forwarded-For, and EMQX will see the address that connects " +
 	"to mqedge. If a tunnel, CDN or load balancer in front writes that header, list it in websocket.trust_forwarded. Otherwise all its clients " +
 	"share its address, and " + LoopbackACL + "."
 
-// Messages returns the lines for the operator: the notes that need a decision, and what holds for all WebSocket listeners and for all
+// Messages returns the lines for the operator: the notes that need a decision, and the general caveats about WebSocket and
 // TLS listeners, if there are any. Information that several places share is given once. With verbose, it is given for each place, and
 // the details are added. No line is returned twice.
 func (r *Result) Messages(verbose bool) (lines []string) {
@@ -64,9 +64,9 @@ func (r *Result) mayPassWebSocketsToBrokers(l *configs.Listener) bool {
 
 // isDashboard reports whether all endpoints of an upstream have the port of a broker's dashboard.
 func isDashboard(u *configs.Upstream) bool {
-	var s Stream
+	var s Stream // Only used to parse the ports into s.Behind.
 	for _, endpoint := range u.Endpoints {
 		s.Add(endpoint.Address)
 	}
-	return all(s.Behind, DashboardPort)
+	return allPortsAre(s.Behind, DashboardPort)
 }

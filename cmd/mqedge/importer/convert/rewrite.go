@@ -10,8 +10,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// Rewrite is a rule that replaces the paths of requests. Its expression tells paths apart only by a prefix and a slash after it, so a few
-// samples show what it does to all of them.
+// Rewrite is a rule of nginx or HAProxy that rewrites request paths by a regular expression, such as ^/ws/(.*) to /mqtt/$1. mqedge's
+// routes can only replace a prefix or a whole path, so [Rewrite.Routes] looks for routes with the same effect.
+//
+// It does so by applying the rule to a few sample paths. That is enough, because [NewRewrite] accepts only expressions that test a literal
+// prefix and a slash after it.
 type Rewrite struct {
 	expression  *regexp.Regexp
 	prefix      string
@@ -20,7 +23,8 @@ type Rewrite struct {
 }
 
 var (
-	// simpleExpression has the groups prefix and tail.
+	// simpleExpression matches expressions such as ^/ws(/|$)(.*) and ^/ws/?$, but not ^/ws/(\d+). Group 1 is the literal prefix, and
+	// group 2 is the rest.
 	simpleExpression = regexp.MustCompile(`^\^?((?:\\?/(?:[^\\^$.*+?()\[\]{}|]|\\\W)*)?)` +
 		`((?:/\??|\((?:\?:)?|\)\??|\(/\|\$\))*(?:\.[*+][)?]*)?\$?)$`)
 	simpleReplacement = regexp.MustCompile(`^(?:[\w/.~@:=,+-]|\$\d)*$`)
@@ -58,16 +62,22 @@ func (w *Rewrite) apply(path string) string {
 // Change is what a [Rewrite] does to the paths that match a pattern.
 type Change struct {
 	From string
-	// To is From if the paths stay, one path that replaces them all, or a pattern such as /b/* for /a/*. It is "" if routes cannot
-	// express the change.
+	// To has one of four forms. For the From /a/*:
+	//   - /a/*: the paths stay as they are.
+	//   - /b/*: their prefix is replaced.
+	//   - /b: they all become this one path.
+	//   - "": routes cannot express the change.
 	To string
 }
+
+// inexpressible is the [Change].To of a change that no route can make.
+const inexpressible = ""
 
 // SwapsPrefix reports whether the change replaces only the first segments of paths.
 func (c Change) SwapsPrefix() bool { return c.To != c.From && strings.HasSuffix(c.To, "*") }
 
-// of returns what becomes of a path or a pattern within c.From.
-func (c Change) of(paths string) string {
+// resultFor returns what becomes of a path or a pattern within c.From.
+func (c Change) resultFor(paths string) string {
 	switch {
 	case c.To == c.From:
 		return paths
@@ -79,73 +89,81 @@ func (c Change) of(paths string) string {
 
 func (c Change) includes(paths string) bool { return route.NewPatterns([]string{c.From}).Match(paths) }
 
-// Changes divides the paths of a pattern by what the rule does to them. The first change that matches a path applies.
+// Changes divides the paths of a pattern by what the rule does to them. The first change that matches a path applies. For example, the
+// rule from ^/ws/(.*) to /mqtt/$1 divides /* into /ws/*, which becomes /mqtt/*, and the rest, which stays.
 func (w *Rewrite) Changes(pattern string) []Change {
-	start, end, wild := strings.Cut(pattern, "*")
+	start, suffix, wild := strings.Cut(pattern, "*")
 	if !wild {
-		return []Change{w.change(pattern)}
+		return []Change{w.sampleChange(pattern)}
 	}
-	if end != "" {
+	if suffix != "" { // As in /*.php.
 		all := w.Changes(start + "*")
 		if len(all) > 1 || all[0].SwapsPrefix() {
-			return []Change{{From: pattern}}
+			return []Change{{From: pattern, To: inexpressible}}
 		}
-		return []Change{{pattern, all[0].of(pattern)}}
+		return []Change{{From: pattern, To: all[0].resultFor(pattern)}}
 	}
 	var all []Change
 	directory := strings.TrimSuffix(start, "/")
-	if len(w.prefix) > len(start) && strings.HasPrefix(w.prefix, start) {
+	if ruleIsNarrower := len(w.prefix) > len(start) && strings.HasPrefix(w.prefix, start); ruleIsNarrower {
 		all = w.Changes(w.prefix + "*")
 	}
-	if !strings.Contains(start, w.prefix) && !strings.HasPrefix(w.expression.String(), "^") { // It is also found further on in a path.
-		all = append(all, Change{From: start + "*" + w.prefix + "*"})
+	mayMatchMidPath := !strings.Contains(start, w.prefix) && !strings.HasPrefix(w.expression.String(), "^")
+	if mayMatchMidPath { // For the pattern /a/*, an unanchored /ws/ also matches /a/*/ws/* and /a/ws/*.
+		all = append(all, Change{From: start + "*" + w.prefix + "*", To: inexpressible})
 		if directory != start && directory != "" {
-			all = append(all, Change{From: directory + w.prefix + "*"})
+			all = append(all, Change{From: directory + w.prefix + "*", To: inexpressible})
 		}
 	}
+	// The expression can test for a slash after its prefix, so it may treat /ws, /ws/, /ws/* and the rest of /ws* differently.
+	// The narrowest comes first.
 	for _, from := range []string{start, directory + "/", directory + "/*", pattern} {
 		if !slices.ContainsFunc(all, func(c Change) bool { return c.includes(from) }) {
-			all = append(all, w.change(from))
+			all = append(all, w.sampleChange(from))
 		}
 	}
 	for i, c := range slices.Backward(all) { // A change is not needed if the next one for its paths has the same result.
-		if next := slices.IndexFunc(all[i+1:], func(later Change) bool { return later.includes(c.From) }); next >= 0 && all[i+1+next].of(c.From) == c.To {
+		next := slices.IndexFunc(all[i+1:], func(later Change) bool { return later.includes(c.From) })
+		if next >= 0 && all[i+1+next].resultFor(c.From) == c.To {
 			all = slices.Delete(all, i, i+1)
 		}
 	}
 	return all
 }
 
-// change returns what the rule does to one path, or to those with a prefix if it treats them alike.
-func (w *Rewrite) change(from string) Change {
-	const short, long = "\x01", "\x02/\x03/" // No expression names these characters.
+// sampleChange returns what the rule does to one path, or to a pattern such as /a/*. Two different samples for the * show whether
+// the rule keeps or discards that part.
+func (w *Rewrite) sampleChange(from string) Change {
+	const oneSegment, twoSegments = "\x01", "\x02/\x03/" // No expression names these characters.
 	start, wild := strings.CutSuffix(from, "*")
 	to := w.apply(start)
 	if to != start && strings.HasSuffix(to, "//") { // Routes join a prefix and the rest of a path with one slash.
 		to = strings.TrimRight(to, "/") + "/"
 	}
 	if wild {
-		a, b := w.apply(start+short), w.apply(start+long)
-		prefix, keepsRest := strings.CutSuffix(a, short)
-		switch keepsRest = keepsRest && b == prefix+long; {
-		case a == b:
-			to = a
+		first, second := w.apply(start+oneSegment), w.apply(start+twoSegments)
+		prefix, keepsOneSegment := strings.CutSuffix(first, oneSegment)
+		keepsRest := keepsOneSegment && second == prefix+twoSegments
+		switch {
+		case first == second:
+			to = first
 		case keepsRest && prefix == start:
 			to = from
 		case keepsRest && strings.HasSuffix(start, "/") && strings.HasSuffix(prefix, "/"):
 			to = strings.TrimRight(prefix, "/") + "/*"
 		default:
-			to = ""
+			to = inexpressible
 		}
 	}
 	if to != from && (!strings.HasPrefix(to, "/") || !simpleReplacement.MatchString(strings.TrimSuffix(to, "*"))) {
-		to = ""
+		to = inexpressible
 	}
-	return Change{from, to}
+	return Change{From: from, To: to}
 }
 
-// Routes returns routes for the clients of r that change paths as the rule does, and refuse the paths for which that is impossible. Path
-// holds patterns for whole paths, in r and in each resulting route without StripPath.
+// Routes returns routes for the clients of r that change paths as the rule does, and refuse the paths for which that is impossible. In r
+// and in the results, Path holds patterns such as /a/*. A result with StripPath has either a prefix to replace, such as /a, in Path, or a
+// pattern in ExactPath, whose paths are replaced entirely.
 func (w *Rewrite) Routes(r configs.Route) (routes []configs.Route) {
 	patterns, changed := r.Path, false
 	if patterns == nil {
@@ -158,17 +176,21 @@ func (w *Rewrite) Routes(r configs.Route) (routes []configs.Route) {
 				routes = append(routes, c.route(r))
 				continue
 			}
-			// A route that strips a directory also takes the directory's name without a slash, and redirects it unless AddPath lacks the slash too.
-			name, swap := strings.TrimSuffix(c.From, "/*"), c.route(r)
-			routes = slices.DeleteFunc(routes, func(r configs.Route) bool { return slices.Equal(slices.Concat(r.Path, r.ExactPath), []string{name}) })
-			switch bare := w.change(name); {
-			case !(Change{From: pattern}).includes(name), bare.To+"*" == c.To:
-			case bare.To != "" && bare.To+"/*" == c.To:
-				swap.AddPath = bare.To
-			default:
+			// A route that strips /ws/ also matches the bare path /ws. It redirects /ws to /ws/, unless its AddPath lacks the final slash.
+			barePath, stripRoute := strings.TrimSuffix(c.From, "/*"), c.route(r)
+			// Remove any earlier route for /ws. The switch adds one again if stripRoute does not suit that path.
+			routes = slices.DeleteFunc(routes, func(r configs.Route) bool {
+				return slices.Equal(slices.Concat(r.Path, r.ExactPath), []string{barePath})
+			})
+			switch bare := w.sampleChange(barePath); {
+			case !(Change{From: pattern}).includes(barePath): // The pattern does not cover /ws.
+			case bare.To+"*" == c.To: // The rule turns /ws into /mqtt/, as the redirect does.
+			case bare.To != inexpressible && bare.To+"/*" == c.To: // The rule turns /ws into /mqtt, so avoid the redirect.
+				stripRoute.AddPath = bare.To
+			default: // /ws needs its own route.
 				routes = append(routes, bare.route(r))
 			}
-			routes = append(routes, swap)
+			routes = append(routes, stripRoute)
 		}
 	}
 	if !changed {
@@ -177,7 +199,7 @@ func (w *Rewrite) Routes(r configs.Route) (routes []configs.Route) {
 	return routes
 }
 
-// route returns r for the paths of the change.
+// route returns a copy of r that matches c.From, and either makes the change or refuses the request.
 func (c Change) route(r configs.Route) configs.Route {
 	if r.Path = []string{c.From}; c.From == "/*" {
 		r.Path = nil
@@ -185,10 +207,10 @@ func (c Change) route(r configs.Route) configs.Route {
 	switch {
 	case c.To == c.From:
 		return r
-	case c.To == "":
+	case c.To == inexpressible:
 		r.Refuse = true
 		return r
-	case !c.SwapsPrefix():
+	case !c.SwapsPrefix(): // ExactPath also accepts patterns.
 		r.Path, r.ExactPath, r.StripPath = nil, []string{c.From}, true
 	case r.Path != nil:
 		r.Path, r.StripPath = []string{strings.TrimSuffix(c.From, "/*")}, true

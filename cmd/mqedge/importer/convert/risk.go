@@ -13,34 +13,35 @@ import (
 // AcceptFlag is the command-line flag that fills [Options.Accept].
 const AcceptFlag = "accept-looser"
 
-// AcceptAll in [Options.Accept] or [Options.AcceptLeftOut] stands for every place.
+// AcceptAll in [Options.Accept] or [Options.AcceptLeftOut] stands for every FILE:LINE.
 const AcceptAll = "all"
 
-// risk is a reason why a listener would be looser than the original.
+// risk is a reason why a listener would be looser than the imported nginx or HAProxy: it could serve clients that are refused today. The
+// import leaves such a listener out, unless the operator accepts the directive's FILE:LINE with --accept-looser.
 type risk struct {
 	at   Place
 	text string
 }
 
-// unit collects what [Draft.Server] needs to keep or drop the listeners of one server.
-type unit struct {
+// serverImport collects what [Draft.Server] needs to keep or drop the listeners of one server.
+type serverImport struct {
 	listeners []string
 	risks     []risk
 }
 
-// Server runs convert, which imports one server, or several that share their listeners. If it calls [Draft.Looser] for a risk that the
-// operator has not accepted, the listeners that it added are left out, whether it added them before or after that call. Their addresses stay
-// claimed, so that no other listener gets their clients.
+// Server runs convert, which imports one server or frontend, or several that share their listeners. If convert calls [Draft.Looser] for a
+// risk that the operator has not accepted, all listeners that convert adds are left out. Their addresses stay claimed, so that no other
+// listener gets their clients.
 //
-// If convert adds no listener, nothing is opened, and its risks become information.
+// If convert adds no listener, no port is exposed, so its risks are only reported as [Information].
 func (d *Draft) Server(convert func()) {
-	outer, u := d.unit, &unit{}
-	d.unit = u
+	outer, u := d.current, &serverImport{}
+	d.current = u
 	convert()
-	d.unit = outer
+	d.current = outer
 
 	if len(u.listeners) == 0 {
-		d.harmless = append(d.harmless, u.risks...)
+		d.unexposedRisks = append(d.unexposedRisks, u.risks...)
 		return
 	}
 	if d.noteRisks(u.risks) {
@@ -51,31 +52,32 @@ func (d *Draft) Server(convert func()) {
 // Looser records that the result may serve clients or requests that the original refuses. The text names that risk. Within [Draft.Server]
 // it concerns that server, so it must be called again for each server that shares the directive. Outside, it concerns all listeners.
 func (d *Draft) Looser(at Place, format string, args ...any) {
-	d.unit.risks = append(d.unit.risks, risk{at, fmt.Sprintf(format, args...)})
+	d.current.risks = append(d.current.risks, risk{at, fmt.Sprintf(format, args...)})
 }
 
-// noteRisks adds their notes, and reports whether any is not accepted.
+// noteRisks adds a note for each risk, and reports whether the operator has not accepted one of them.
 func (d *Draft) noteRisks(risks []risk) (refused bool) {
 	for _, r := range risks {
-		if d.named(d.accept, r.at) {
-			d.add(r.at, Looser, fmt.Sprintf("%s. It is imported because of --%s", r.text, AcceptFlag), false)
+		if d.isAccepted(d.accept, r.at) {
+			d.add(r.at, Looser, fmt.Sprintf("%s. It is imported because of --%s", r.text, AcceptFlag))
 			continue
 		}
 		refused = true
-		d.add(r.at, Looser, fmt.Sprintf("%s. The listener is left out; to import it with this risk, add %s", r.text, d.flagFor(AcceptFlag, r.at)), false)
+		d.add(r.at, Looser, fmt.Sprintf("%s. The listener is left out; to import it with this risk, add %s", r.text, d.flagFor(AcceptFlag, r.at)))
 	}
 	return refused
 }
 
-// flagFor returns the flag with which the operator names a place. It is quoted for a shell, because the name of a file can contain spaces.
+// flagFor returns --flag=FILE:LINE, quoted for a shell, because the name of a file can contain spaces.
 func (d *Draft) flagFor(flag string, at Place) string {
 	return "--" + flag + "=" + shellword.Quote(d.Origin(at))
 }
 
-// named reports whether the operator has named the place, by the path in the comments or by that in the notes.
-func (d *Draft) named(accepted []string, at Place) bool {
-	return slices.ContainsFunc(accepted, func(named string) bool {
-		return named == AcceptAll || named == d.Origin(at) || filepath.Clean(named) == filepath.Clean(at.String())
+// isAccepted reports whether accepted has the FILE:LINE of at. FILE may be relative, as in the comments of the generated YAML, or spelled
+// as in the printed notes.
+func (d *Draft) isAccepted(accepted []string, at Place) bool {
+	return slices.ContainsFunc(accepted, func(item string) bool {
+		return item == AcceptAll || item == d.Origin(at) || filepath.Clean(item) == filepath.Clean(at.String())
 	})
 }
 
@@ -87,17 +89,17 @@ func (d *Draft) leaveOut(listeners []string) {
 	}
 }
 
-// settleRisks applies the risks that concern all listeners, and removes the upstreams of listeners that were left out.
-func (d *Draft) settleRisks() {
+// applyGlobalRisks applies the risks that concern all listeners, and removes the upstreams of listeners that were left out.
+func (d *Draft) applyGlobalRisks() {
 	if d.Empty() {
-		d.harmless = append(d.harmless, d.unit.risks...)
-	} else if d.noteRisks(d.unit.risks) {
+		d.unexposedRisks = append(d.unexposedRisks, d.current.risks...)
+	} else if d.noteRisks(d.current.risks) {
 		d.leaveOut(slices.Sorted(maps.Keys(d.Config.Listeners)))
 	}
-	for _, r := range d.harmless {
+	for _, r := range d.unexposedRisks {
 		sameLine := func(n Note) bool { return n.Severity == Looser && n.File == r.at.File && n.Line == r.at.Line }
 		if !slices.ContainsFunc(d.notes, sameLine) {
-			d.add(r.at, Information, "it has no effect on the imported listeners", true)
+			d.Detail(r.at, "it has no effect on the imported listeners")
 		}
 	}
 	if len(d.leftOut) == 0 {

@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// AllClients is the share of all clients.
+// AllClients is a route's share of 100%, in thousandths of a percent.
 const AllClients configs.Percent = 100_000
 
 // defaultRoute is computed once, because a file may have thousands of rules.
@@ -22,47 +22,50 @@ var defaultRoute = sync.OnceValue(configs.DefaultRoute)
 // AnyClient returns a route that all clients take.
 func AnyClient() configs.Route { return defaultRoute() }
 
-// TextRoute returns a route for clients with one of the texts, which key names.
+// TextRoute returns a route with one condition: the client's value for key, such as "sni" or "client_id", must match one of the patterns.
 func TextRoute(key string, patterns []string) configs.Route {
 	r := AnyClient()
-	*texts(&r)[key].patterns = patterns
+	*textConditions(&r)[key].patterns = patterns
 	return r
 }
 
-// FileRoute is TextRoute for the texts in a file.
+// FileRoute is like TextRoute, with the patterns in a file.
 func FileRoute(key, file string) configs.Route {
 	r := AnyClient()
-	*texts(&r)[key].file = file
+	*textConditions(&r)[key].file = file
 	return r
 }
 
-// text is a condition of a route on a text.
-type text struct {
+// textCondition points to the two fields of a route that match one string, such as SNI and SNIFile.
+type textCondition struct {
 	patterns *[]string
 	file     *string
 }
 
-func (t text) empty() bool { return *t.patterns == nil && *t.file == "" }
+func (t textCondition) empty() bool { return *t.patterns == nil && *t.file == "" }
 
-// texts returns the conditions of a route on texts, by their keys.
-func texts(r *configs.Route) map[string]text {
-	return map[string]text{
+// textConditions returns the string conditions of a route, by their configuration keys.
+func textConditions(r *configs.Route) map[string]textCondition {
+	return map[string]textCondition{
 		"sni": {&r.SNI, &r.SNIFile}, "client_id": {&r.ClientID, &r.ClientIDFile}, "username": {&r.Username, &r.UsernameFile},
 		"client_cn": {&r.ClientCN, &r.ClientCNFile}, "host": {&r.Host, &r.HostFile}, "path": {&r.Path, new(string)},
-		"source": {new([]string), &r.SourceFile}, // Only the file is handled like a text.
+		"source": {new([]string), &r.SourceFile}, // r.Source has prefixes, not patterns.
 	}
 }
 
-// Both returns a route for the clients that take a and b. ok is false if there is none, because both have texts of the same kind.
+// Both returns a route for the clients that match both a and b. ok is false if it finds no overlap in their sources or in their patterns
+// for a key, or if their conditions for a key differ and involve a file.
+//
+// At most one of the routes may have a share below [AllClients]. b.ExactPath is ignored.
 func Both(a, b configs.Route) (both configs.Route, ok bool) {
 	both = a
-	theirs := texts(&b)
-	for key, mine := range texts(&both) {
+	theirs := textConditions(&b)
+	for key, mine := range textConditions(&both) {
 		switch other := theirs[key]; {
 		case mine.empty():
 			*mine.patterns, *mine.file = *other.patterns, *other.file
 		case !other.empty():
-			if *mine.patterns, ok = shared(mine, other); !ok {
+			if *mine.patterns, ok = intersect(mine, other); !ok {
 				return both, false
 			}
 		}
@@ -76,12 +79,12 @@ func Both(a, b configs.Route) (both configs.Route, ok bool) {
 		}
 	}
 	both.Protocol = cmp.Or(a.Protocol, b.Protocol)
-	both.Share = min(a.Share, b.Share) // one of them has none
+	both.Share = min(a.Share, b.Share)
 	return both, true
 }
 
-// shared returns patterns for the texts that meet both conditions, if there are any.
-func shared(a, b text) (patterns []string, ok bool) {
+// intersect returns patterns for the strings that meet both conditions, if it finds any.
+func intersect(a, b textCondition) (patterns []string, ok bool) {
 	if *a.file != "" || *b.file != "" {
 		return *a.patterns, *a.file == *b.file && slices.Equal(*a.patterns, *b.patterns)
 	}
@@ -95,7 +98,7 @@ func shared(a, b text) (patterns []string, ok bool) {
 			case begins && !strings.Contains(beginning, "*"):
 				for _, other := range pair[1] {
 					if strings.HasPrefix(other, "*") {
-						patterns = append(patterns, beginning+other)
+						patterns = append(patterns, beginning+other) // a* and *b give a*b.
 					}
 				}
 			}
@@ -113,9 +116,9 @@ func distinct(texts []string) []string {
 	})
 }
 
-// Unconditional reports whether all clients take a route.
+// Unconditional reports whether a route has no conditions. It ignores ExactPath.
 func Unconditional(r configs.Route) bool {
-	for _, t := range texts(&r) {
+	for _, t := range textConditions(&r) {
 		if !t.empty() {
 			return false
 		}
@@ -123,15 +126,17 @@ func Unconditional(r configs.Route) bool {
 	return r.Source == nil && r.Share == AllClients && r.Protocol == ""
 }
 
-// Lacking returns a key of a route that no client of the listener can meet, or "".
+// Lacking returns the key of a condition in r that l cannot evaluate, such as client_id on a tcp listener, or "" if there is none.
 func Lacking(r configs.Route, l *configs.Listener) string {
-	connect, requests := l.Protocol == "mqtt" || l.Protocol == "mqtt_ws" || l.Protocol == "auto", l.Protocol == "mqtt_ws" || l.Protocol == "http" || l.Protocol == "auto"
-	certificates := l.TLS != nil && l.TLS.ClientAuth != "none" || l.ProxyProtocol != nil
+	readsCONNECT := l.Protocol == "mqtt" || l.Protocol == "mqtt_ws" || l.Protocol == "auto"
+	readsHTTP := l.Protocol == "mqtt_ws" || l.Protocol == "http" || l.Protocol == "auto" || l.Protocol == "grpc"
+	knowsSNI := l.TLS != nil || l.ProxyProtocol != nil || l.Protocol == "tcp"
+	knowsClientCert := l.TLS != nil && l.TLS.ClientAuth != "none" || l.ProxyProtocol != nil
 	has := map[string]bool{
-		"sni": l.TLS != nil || l.ProxyProtocol != nil || l.Protocol == "tcp", "client_id": connect, "username": connect, "client_cn": certificates,
-		"host": requests || l.Protocol == "grpc", "path": requests || l.Protocol == "grpc", "source": true,
+		"sni": knowsSNI, "client_id": readsCONNECT, "username": readsCONNECT, "client_cn": knowsClientCert,
+		"host": readsHTTP, "path": readsHTTP, "source": true,
 	}
-	all := texts(&r)
+	all := textConditions(&r)
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		if !all[key].empty() && !has[key] {
 			return key
@@ -140,30 +145,33 @@ func Lacking(r configs.Route, l *configs.Listener) string {
 	return ""
 }
 
-// Entry is a line of a table, in which the narrowest key for a client decides.
+// Entry is a line of a lookup table, such as an nginx map, in which the most specific matching key wins. To is the line's target.
 type Entry[K comparable] struct {
 	Key K
 	To  string
 }
 
-// Groups returns the entries in an order in which the first for a client decides, together with those that lead to the same place.
-// wider returns the keys that include another one, and narrowness is greater for narrower keys.
+// Groups reorders such a table for routes, where the first match wins: a.example.com must precede *.example.com if their targets differ.
+// Each group has entries with the same target, and can become one route.
+//
+// wider yields the keys that include a given key. narrowness is greater for more specific keys.
 func Groups[K comparable](entries []Entry[K], wider func(K) iter.Seq[K], narrowness func(K) int) [][]Entry[K] {
-	to := map[K]string{}
+	targets := map[K]string{}
 	var kept []Entry[K]
 	for _, e := range entries {
-		if _, again := to[e.Key]; !again {
-			to[e.Key] = e.To
+		if _, duplicate := targets[e.Key]; !duplicate {
+			targets[e.Key] = e.To
 			kept = append(kept, e)
 		}
 	}
-	// Only exceptions from wider keys must precede others. So most tables keep their order.
+	// The entries are sorted by rank, highest first. The rank of a key that overrides a wider key's target is its narrowness. All other keys
+	// share the lowest rank, so most tables keep their order.
 	const anywhere = -1
 	ranks := map[K]int{}
 	for _, e := range kept {
 		ranks[e.Key] = anywhere
 		for w := range wider(e.Key) {
-			if other, is := to[w]; is && other != e.To {
+			if other, exists := targets[w]; exists && other != e.To {
 				ranks[e.Key] = narrowness(e.Key)
 				break
 			}
@@ -171,19 +179,22 @@ func Groups[K comparable](entries []Entry[K], wider func(K) iter.Seq[K], narrown
 	}
 	slices.SortStableFunc(kept, func(a, b Entry[K]) int { return ranks[b.Key] - ranks[a.Key] })
 	var groups [][]Entry[K]
-	of, rank := map[string]int{}, anywhere-1 // the groups of a rank
+	// An entry must not get ahead of a higher-ranked entry with another target. So it may join only a group that was started in its own rank,
+	// or the last group before those, which no higher-ranked entry follows.
+	const noRankYet = anywhere - 1
+	groupByTarget, rank := map[string]int{}, noRankYet
 	for _, e := range kept {
 		if ranks[e.Key] != rank {
 			rank = ranks[e.Key]
-			clear(of)
+			clear(groupByTarget)
 			if last := len(groups) - 1; last >= 0 {
-				of[groups[last][0].To] = last
+				groupByTarget[groups[last][0].To] = last
 			}
 		}
-		i, is := of[e.To]
-		if !is {
+		i, exists := groupByTarget[e.To]
+		if !exists {
 			i = len(groups)
-			of[e.To], groups = i, append(groups, nil)
+			groupByTarget[e.To], groups = i, append(groups, nil)
 		}
 		groups[i] = append(groups[i], e)
 	}
@@ -206,7 +217,8 @@ func NameGroups(entries []Entry[string]) [][]Entry[string] {
 	}
 	return Groups(entries, wider, func(name string) int {
 		if !strings.HasPrefix(name, "*.") {
-			return 1 << 20
+			const narrowerThanAnyWildcard = 1 << 20
+			return narrowerThanAnyWildcard
 		}
 		return strings.Count(name, ".")
 	})

@@ -2,25 +2,30 @@ package convert
 
 import "slices"
 
-// LikelyBroker reports whether the endpoints are probably ports of brokers, given that brokers run on their hosts. It needs more evidence
-// than [Stream.Broker], because a mistake would drain another service together with a node. Names must not include those of the hosts.
+// LikelyBroker reports whether the endpoints are probably ports of brokers, assuming that brokers run on their hosts. Such endpoints may
+// get the name of a broker's node, so a false positive would drain another service together with that node. It therefore needs more
+// evidence than [Stream.Broker].
+//
+// s.Names must not include host names, because a name such as emqx1 says nothing about one port of that host.
 func (s Stream) LikelyBroker() bool {
+	listenerPorts, endpointPorts := s.Front, s.Behind
 	switch {
-	case slices.ContainsFunc(s.Behind, otherPort), slices.ContainsFunc(s.Names, NamesGRPC):
+	case slices.ContainsFunc(endpointPorts, otherServicePort), slices.ContainsFunc(s.Names, NamesGRPC):
 		return false
-	case all(s.Behind, mqttPort):
+	case allPortsAre(endpointPorts, mqttPort):
 		return true
 	case slices.ContainsFunc(s.Names, namesDashboard):
 		return false
-	case all(s.Behind, mqttPort, webSocketPort):
+	case allPortsAre(endpointPorts, mqttPort, webSocketPort): // Either kind.
 		return true
 	}
-	named := slices.ContainsFunc(s.Names, namesBroker)
+	hasBrokerName := slices.ContainsFunc(s.Names, namesBroker)
 	if s.HTTP {
-		return named && slices.ContainsFunc(s.Names, namesWebSocket)
+		return hasBrokerName && slices.ContainsFunc(s.Names, namesWebSocket)
 	}
-	hasBrokerPort := slices.ContainsFunc(s.Front, mqttPort) || all(s.Front, webSocketPort) && !all(s.Front, DashboardPort)
-	return hasBrokerPort || named && (slices.ContainsFunc(s.Front, secure) || slices.ContainsFunc(s.Names, namesTransport))
+	listensForWebSocket := allPortsAre(listenerPorts, webSocketPort) && !allPortsAre(listenerPorts, DashboardPort) // 18084 is both.
+	hasBrokerPort := slices.ContainsFunc(listenerPorts, mqttPort) || listensForWebSocket
+	return hasBrokerPort || hasBrokerName && (slices.ContainsFunc(listenerPorts, tlsPort) || slices.ContainsFunc(s.Names, namesTransport))
 }
 
 func namesTransport(name string) bool {

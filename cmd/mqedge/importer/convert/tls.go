@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// The default cipher strings of the two programs.
+// The default cipher strings of nginx and HAProxy.
 const (
 	NginxCiphers   = "HIGH:!aNULL:!MD5"
 	OpenSSLCiphers = "DEFAULT"
@@ -35,11 +35,11 @@ type OpenSSL struct {
 	DHE        bool    // The program has parameters for Diffie-Hellman, without which it skips those suites.
 
 	MaxRecord int64 // 0 means no limit.
-	Pairs     Place // Where the certificates are named.
+	Pairs     Place // The line that names the certificate/key pairs.
 }
 
-// ApplyOpenSSL makes t accept the same clients, or notes how it does not. t must have its certificates and versions. The comments are those of
-// its listener.
+// ApplyOpenSSL makes t accept the same clients as the imported proxy does with o, and adds a note for each difference. t's certificates
+// and versions must already be set. It adds YAML comments for t's listener to comments.
 func (d *Draft) ApplyOpenSSL(o OpenSSL, t *configs.TLS, comments map[string]string) {
 	if t.MinVersion != "1.3" {
 		d.applyCiphers(o, t)
@@ -47,8 +47,8 @@ func (d *Draft) ApplyOpenSSL(o OpenSSL, t *configs.TLS, comments map[string]stri
 			comments[".tls.cipher_suites"] = d.Origin(o.Ciphers.At)
 		}
 	}
-	if t.MaxVersion == "" && o.Suites.Text != "" {
-		d.compareSuites(o.Suites)
+	if allowsTLS13(t) && o.Suites.Text != "" {
+		d.noteTLS13Suites(o.Suites)
 	}
 	if o.Groups.Text != "" {
 		d.applyGroups(o.Groups, t)
@@ -72,14 +72,19 @@ func (d *Draft) ApplyOpenSSL(o OpenSSL, t *configs.TLS, comments map[string]stri
 	}
 }
 
+// Importers set MaxVersion only to exclude TLS 1.3.
+func allowsTLS13(t *configs.TLS) bool { return t.MaxVersion == "" }
+
 func (d *Draft) applyCiphers(o OpenSSL, t *configs.TLS) {
 	var ids []uint16
 	var lacking []string
 	for _, suite := range selectSuites(o.Ciphers.Text) {
+		mqedgeSupportsIt := suite.id != 0
+		oldProxyOffersIt := o.DHE || !suite.in("DHE")
 		switch {
-		case suite.id != 0:
+		case mqedgeSupportsIt:
 			ids = append(ids, suite.id)
-		case o.DHE || !suite.in("DHE"):
+		case oldProxyOffersIt:
 			lacking = append(lacking, suite.name)
 		}
 	}
@@ -87,7 +92,7 @@ func (d *Draft) applyCiphers(o OpenSSL, t *configs.TLS) {
 	const refused = "devices that support only %s are refused; the log of the original can show which suites your devices use"
 	switch isDefault := o.Ciphers.Text == NginxCiphers || o.Ciphers.Text == OpenSSLCiphers; {
 	case lacking == nil:
-	case isDefault: // TLSLimits covers it.
+	case isDefault: // The general warning [TLSLimits] already names the missing suites.
 		d.Detail(at, refused, describeSuites(lacking))
 	default:
 		d.Stricter(at.About("fewer cipher suites"), refused, describeSuites(lacking))
@@ -105,10 +110,10 @@ func (d *Draft) applyCiphers(o OpenSSL, t *configs.TLS) {
 	}
 }
 
-// SetCipherSuites makes t accept only these suites below TLS 1.3, in as few words as possible. Without any, it accepts only TLS 1.3. It returns
-// false and changes nothing if no version would be left.
+// SetCipherSuites makes t accept only these suites below TLS 1.3. It writes a complete group of suites as its keyword, default or legacy.
+// If ids is empty, t accepts only TLS 1.3. If that would leave no version, SetCipherSuites returns false and changes nothing.
 func SetCipherSuites(t *configs.TLS, ids []uint16) bool {
-	if len(ids) == 0 && t.MaxVersion != "" {
+	if len(ids) == 0 && !allowsTLS13(t) {
 		return false
 	}
 	if t.CipherSuites = nil; len(ids) == 0 {
@@ -117,7 +122,8 @@ func SetCipherSuites(t *configs.TLS, ids []uint16) bool {
 	rest := slices.Clone(ids)
 	for _, word := range []string{certs.DefaultSuites, certs.LegacySuites} {
 		group := certs.CipherSuites(word)
-		if others := slices.DeleteFunc(slices.Clone(rest), func(id uint16) bool { return slices.Contains(group, id) }); len(others)+len(group) == len(rest) {
+		others := slices.DeleteFunc(slices.Clone(rest), func(id uint16) bool { return slices.Contains(group, id) })
+		if hasWholeGroup := len(others)+len(group) == len(rest); hasWholeGroup {
 			t.CipherSuites, rest = append(t.CipherSuites, word), others
 		}
 	}
@@ -154,8 +160,8 @@ func describeSuites(names []string) string {
 	return "cipher suites that mqedge lacks (" + strings.Join(families, ", ") + ")"
 }
 
-// compareSuites notes how a list differs from the suites of TLS 1.3, which crypto/tls does not let a program choose.
-func (d *Draft) compareSuites(s Setting) {
+// noteTLS13Suites notes how a list differs from the suites of TLS 1.3, which crypto/tls does not let a program choose.
+func (d *Draft) noteTLS13Suites(s Setting) {
 	listed := strings.Split(s.Text, ":")
 	own := []string{"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"}
 	if others := slices.DeleteFunc(own, func(name string) bool { return slices.Contains(listed, name) }); len(others) > 0 {

@@ -43,13 +43,13 @@ func IsHost(host string) bool {
 	return len(host) <= 253 && hostName.MatchString(host)
 }
 
-// Count parses a number of connections, which may be greater than possible.
+// Count parses a connection limit. Unlike [Number], it accepts values above a million.
 func Count(text string) (int, bool) {
 	n, err := strconv.ParseInt(text, 10, 32)
 	return int(n), err == nil && n >= 0 && !strings.HasPrefix(text, "+") && !strings.HasPrefix(text, "-")
 }
 
-// Number parses a count of at most a million, which is more than any setting needs.
+// Number parses an integer from 0 to a million. For connection limits, use [Count].
 func Number(text string) (int, bool) {
 	n, err := strconv.Atoi(text)
 	return n, err == nil && n >= 0 && n <= 1_000_000 && !strings.HasPrefix(text, "+") && !strings.HasPrefix(text, "-")
@@ -83,9 +83,9 @@ func SourceAddress(text string) (string, bool) {
 	return ip.Unmap().String(), true
 }
 
-// Everybody returns prefixes for all addresses.
+// Everybody returns [Everyone] as prefixes: 0.0.0.0/0 and ::/0.
 func Everybody() []netip.Prefix {
-	return []netip.Prefix{netip.PrefixFrom(netip.IPv4Unspecified(), 0), netip.PrefixFrom(netip.IPv6Unspecified(), 0)}
+	return []netip.Prefix{allIPv4, allIPv6}
 }
 
 // Control reports whether a character is not allowed in mqedge's configuration.

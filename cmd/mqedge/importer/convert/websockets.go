@@ -6,8 +6,11 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// KeepWebSockets makes each route with protocol http keep the WebSockets that offer MQTT, as nginx and HAProxy do. Otherwise they would go on
-// to a later route to a broker, which the original does not let them reach.
+// KeepWebSockets keeps WebSockets that offer MQTT on a matching http route, which they would skip for a later route to a broker. nginx and
+// HAProxy stop at the first matching rule, so they never let such a client reach that broker.
+//
+// It inserts a refusing mqtt_ws route with the same conditions after the http route. That refuses the WebSocket only as MQTT: without
+// a route to a broker, mqedge treats it as HTTP, and the http route serves it.
 func KeepWebSockets(l *configs.Listener) {
 	brokerFollows := false
 	for i, r := range slices.Backward(l.Routes) {
