@@ -20,7 +20,9 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// Folder returns a directory with the files of testdata and, in certs, those that they name: ca.pem and crl.pem, cert.pem with key.pem for RSA,
+const verbose = true // For [convert.Result.Messages].
+
+// Folder returns a directory with a copy of testdata. Its subdirectory certs has ca.pem, crl.pem, cert.pem with key.pem for RSA, and
 // ecdsa.pem with ecdsa.key. The length of its path is constant, because line breaks in results depend on it.
 func Folder(t testing.TB) string {
 	t.Helper()
@@ -47,12 +49,12 @@ func Folder(t testing.TB) string {
 	return dir
 }
 
-// Compare compares a result with the files want.yaml and want.txt, in which DIR stands for dir, or writes them if update is true. The
-// printed result must be equal to the one that mqedge would use. elsewhere is where the certificates of dir are in the result, if not "".
-func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere string, update bool) {
+// Compare compares a result with the files want.yaml and want.txt, in which DIR stands for dir, or writes them if update is true. It also
+// asserts that parsing result.YAML gives result.Config. If certDir is not "", it is replaced by dir/certs before parsing.
+func Compare(t *testing.T, dir, want string, result *convert.Result, certDir string, update bool) {
 	t.Helper()
 	var lines strings.Builder
-	for _, line := range result.Messages(true) {
+	for _, line := range result.Messages(verbose) {
 		lines.WriteString(line + "\n")
 	}
 	for _, p := range result.Problems {
@@ -80,22 +82,25 @@ func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere s
 	if result.YAML == nil {
 		return
 	}
-	here := string(result.YAML)
-	if elsewhere != "" {
-		here = strings.ReplaceAll(here, elsewhere, filepath.Join(dir, "certs"))
+	yaml := string(result.YAML)
+	if certDir != "" {
+		yaml = strings.ReplaceAll(yaml, certDir, filepath.Join(dir, "certs"))
 	}
-	cfg, problems := configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(here))
+	cfg, problems := configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(yaml))
 	must.Succeed(t, problems.Err())
-	uncomment := strings.NewReplacer("  #health:", "  health:", "  #active:", "  active:", "  #delivery:", "  delivery:", "  #move:", "  move:", "  #live_move:", "  live_move:")
-	_, problems = configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(uncomment.Replace(here)))
+	// The commented-out recommendations must be valid too.
+	uncomment := strings.NewReplacer("  #health:", "  health:", "  #active:", "  active:", "  #delivery:", "  delivery:",
+		"  #move:", "  move:", "  #live_move:", "  live_move:")
+	_, problems = configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(uncomment.Replace(yaml)))
 	must.Succeed(t, problems.Err())
-	if here == string(result.YAML) && !reflect.DeepEqual(*cfg, result.Config) {
+	certPathsUnchanged := yaml == string(result.YAML)
+	if certPathsUnchanged && !reflect.DeepEqual(*cfg, result.Config) {
 		t.Errorf("what is printed is\n%s\nand not\n%s", cfg.YAML(), result.Config.YAML())
 	}
 }
 
-// Sound checks properties of any result: an error and a note have their place on one line, and mqedge only refuses the result because of
-// missing files.
+// Sound asserts what must hold for any result: each error and note is one line that names its origin, and mqedge only refuses the result
+// because of missing files.
 func Sound(t *testing.T, file string, result *convert.Result, err error) {
 	t.Helper()
 	if err != nil {
@@ -131,14 +136,15 @@ func SweepInvalidUTF8(t *testing.T, text string, importText func(string) (*conve
 		}
 		Sound(t, "", result, nil)
 		yaml := string(result.YAML)
-		isReported := strings.Contains(strings.Join(result.Messages(false), "\n"), "UTF-8")
+		isReported := strings.Contains(strings.Join(result.Messages(!verbose), "\n"), "UTF-8")
 		if strings.Contains(yaml, "!!binary") || convert.Misencoded(yaml) && !isReported {
 			t.Errorf("with the byte after %q, the result is\n%s", before[strings.LastIndexByte(before, '\n')+1:], yaml)
 		}
 	}
 }
 
-// Protocols compares the protocols of three listeners, on the ports 8083, 7777 and 8883, with the effect of --protocol.
+// Protocols asserts the effect of --protocol. importWith must import three TCP proxies: port 8083 to a broker's WebSocket port, 7777 to an
+// unknown service, and 8883 as TLS passthrough, which always stays tcp.
 func Protocols(t *testing.T, importWith func(protocol string) (*convert.Result, error)) {
 	t.Helper()
 	for protocol, want := range map[string]string{"mqtt": "mqtt mqtt tcp", "tcp": "tcp tcp tcp", "": "mqtt_ws tcp tcp"} {
@@ -154,7 +160,7 @@ func Protocols(t *testing.T, importWith func(protocol string) (*convert.Result, 
 	}
 }
 
-// Ports compares how the ports of a result are served, such as "1883 as before; 8883 differently without maxsslrate". A note that is
+// Ports asserts how the ports of a result are served, such as "1883 as before; 8883 differently without maxsslrate". A note that is
 // printed by default must contain the remedy.
 func Ports(t *testing.T, result *convert.Result, want, remedy string) {
 	t.Helper()
@@ -170,16 +176,16 @@ func Ports(t *testing.T, result *convert.Result, want, remedy string) {
 	if got := strings.Join(rows, "; "); got != want {
 		t.Errorf("the table says %q, want %q", got, want)
 	}
-	if notes := strings.Join(result.Messages(false), "\n"); !strings.Contains(notes, remedy) {
+	if notes := strings.Join(result.Messages(!verbose), "\n"); !strings.Contains(notes, remedy) {
 		t.Errorf("no note names %s:\n%s", remedy, notes)
 	}
 }
 
-// Compression checks that the import of a text says once that its only listener, which has the wanted protocol, loses WebSocket
+// Compression asserts that the import of a text says once that its only listener, which has the wanted protocol, loses WebSocket
 // compression. If protocol is "", the import must write a listener, and say nothing about compression.
 func Compression(t *testing.T, text string, result *convert.Result, protocol string) {
 	t.Helper()
-	said := strings.Join(result.Messages(false), "\n")
+	said := strings.Join(result.Messages(!verbose), "\n")
 	if len(result.Config.Listeners) != 1 {
 		t.Fatalf("got %d listeners for\n%s\n%s", len(result.Config.Listeners), text, said)
 	}
