@@ -10,71 +10,76 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// access imports who may connect, and with how many connections. It returns why the listener cannot be imported, if that is so.
-func (im *importer) access(d listenerDraft, b *section, r *ruleReader) (why string) {
-	f, first, l := d.frontend, d.binds[0], r.listener
-	r.lists(f, b) // first pass: a rule with a limit may precede the one that counts connections
+// importAccess imports who may connect, and with how many connections. It returns why the listener cannot be imported, or "".
+//
+// HAProxy's rules can test anything, but mqedge's allow and deny test only the client's address. So the importer evaluates the rules for
+// all addresses, under [assumptions] about everything else, and adds a note where other assumptions would change the result.
+func (im *importer) importAccess(d listenerDraft, backend *section, r *ruleReader) (why string) {
+	frontend, first, l := d.frontend, d.binds[0], r.listener
+	// The first pass fills r.tracked, because a rule with a connection limit may precede the rule that counts the connections.
+	r.readRules(frontend, backend)
 	r.secondPass = true
-	peers, clients := r.lists(f, b)
-	clients = r.byAddress(clients)
-	if !first.like.proxy && r.senders.Empty() {
-		r.serve(slices.Concat(peers, clients))
+	peers, clients := r.readRules(frontend, backend)
+	clients = r.separateRouteRules(clients)
+	if !first.settings.acceptProxy && r.proxySenders.Empty() {
+		r.writeDirectAccess(slices.Concat(peers, clients))
 	} else {
-		why = r.behindProxy(peers, clients, first, d.comments)
+		why = r.writeProxiedAccess(peers, clients, first, d.comments)
 	}
-	im.requests(d, b, r)
+	im.importBalancerOptions(d, backend, r)
 	if len(r.headers) > 0 {
 		l.RequestHeaders = r.headers
 	}
 	return why
 }
 
-// byAddress returns the part of the lists that depends on addresses, and keeps the rest for routes.
-func (r *ruleReader) byAddress(lists ruleLists) (kept ruleLists) {
+// separateRouteRules returns the rules that fit the keys allow and deny, and saves those that need routes in r.routeRules.
+func (r *ruleReader) separateRouteRules(lists ruleLists) (addressRules ruleLists) {
 	for _, list := range lists {
 		byAddress, byRoutes := r.split(list)
-		kept = append(kept, byAddress)
+		addressRules = append(addressRules, byAddress)
 		if len(byRoutes) > 0 {
-			r.refusals = append(r.refusals, byRoutes)
+			r.routeRules = append(r.routeRules, byRoutes)
 		}
 	}
-	return kept
+	return addressRules
 }
 
-// lists returns the rules about connections, whose src is always the peer, and the others, whose src is the client of a PROXY header.
-func (r *ruleReader) lists(f, b *section) (peers, clients ruleLists) {
-	r.changed, r.hostChanged = false, false
+// readRules parses the rules of a listener, and records side effects such as track-sc in r. In the peers rules, src is always the TCP peer.
+// In the clients rules, src is the address from the PROXY header, if there is one.
+func (r *ruleReader) readRules(frontend, backend *section) (peers, clients ruleLists) {
+	r.afterUnsupportedSetSrc, r.hostChanged = false, false
 	clear(r.headers)
-	peers = ruleLists{r.list(f, "tcp-request", "connection")}
-	r.peers = peers
-	clients = ruleLists{r.list(f, "tcp-request", "session"), r.list(f, "tcp-request", "content")}
-	r.earlyRules = clients
-	if f.http() {
-		clients = append(clients, r.list(f, "http-request"), r.list(f, "redirect"))
+	peers = ruleLists{r.parseRules(frontend, "tcp-request", "connection")}
+	r.connectionRules = peers
+	clients = ruleLists{r.parseRules(frontend, "tcp-request", "session"), r.parseRules(frontend, "tcp-request", "content")}
+	r.sessionAndContentRules = clients
+	if frontend.http() {
+		clients = append(clients, r.parseRules(frontend, "http-request"), r.parseRules(frontend, "redirect"))
 	}
-	r.forwardFor(f)
-	clients = append(clients, r.backends(f))
+	r.importForwardFor(frontend)
+	clients = append(clients, r.useBackendRefusals(frontend))
 	r.hostChangedInFrontend = r.hostChanged
-	if b != f && !r.routed {
-		clients = append(clients, r.ofBackend(b)...)
+	if backend != frontend && !r.backendRulesInRoutes {
+		clients = append(clients, r.readBackendRules(backend)...)
 	}
 	return peers, clients
 }
 
-// backends returns use_backend rules as rules that accept or refuse: see [ruleReader.serves].
-func (r *ruleReader) backends(f *section) ruleList {
+// useBackendRefusals returns the use_backend lines as access rules. A line refuses its clients if the listener cannot use its backend.
+func (r *ruleReader) useBackendRefusals(f *section) ruleList {
 	var list ruleList
 	lastRefusal := 0
 	r.section = f
-	for _, l := range f.own("use_backend") {
+	for _, l := range f.ownLines("use_backend") {
 		if _, isMap := r.importer.readMap(l); isMap {
-			break // No client gets to the later rules.
+			break // HAProxy tries no rule after an unconditional map.
 		}
-		if strings.Contains(l.arg(1), "%[") {
-			continue
+		if isComputedName := strings.Contains(l.arg(1), "%["); isComputedName {
+			continue // applyMap reports this line.
 		}
-		r.noteRefused(l, l.arg(1))
-		next := rule{line: l, accept: r.serves(r.importer.backends[l.arg(1)]), condition: r.condition(l, l.from(2))}
+		r.noteIfRefused(l, l.arg(1))
+		next := rule{line: l, accept: r.canUse(r.importer.backends[l.arg(1)]), condition: r.parseCondition(l, l.from(2))}
 		if list = append(list, next); !next.accept {
 			lastRefusal = len(list)
 		}
@@ -82,117 +87,121 @@ func (r *ruleReader) backends(f *section) ruleList {
 	return list[:lastRefusal]
 }
 
-// serve writes the result of rules about the client.
-func (r *ruleReader) serve(lists ruleLists) {
+// writeDirectAccess sets allow, deny and the per-address limit of a listener that gets no PROXY headers.
+func (r *ruleReader) writeDirectAccess(lists ruleLists) {
 	im, l := r.importer, r.listener
-	served, s := im.decide(lists)
+	served, assume := im.servedAddresses(lists)
 	r.writeAccess(served, nil, lists)
-	im.writePerIP(lists, s, l)
+	im.writePerIP(lists, assume, l)
 }
 
-// maxDoubts is how many rules that mqedge cannot evaluate get a note of their own. Each takes another look at all rules.
-const maxDoubts = 100
+// maxUncertainRules is how many rules that mqedge cannot evaluate get a note of their own. Each note evaluates all rules again.
+const maxUncertainRules = 100
 
-// decide returns the clients that the rules accept, as far as mqedge can evaluate them, and adds notes about those for whom the result may
-// differ.
-func (im *importer) decide(lists ruleLists) (served convert.Addresses, s situation) {
-	served = lists.served(s).surely
+// servedAddresses returns the addresses that the rules accept, and the assumptions under which they do. It adds notes about the clients for
+// whom the result may differ from HAProxy's.
+func (im *importer) servedAddresses(lists ruleLists) (served convert.Addresses, assume assumptions) {
+	served = lists.served(assume).definitely
 	if served.Empty() {
-		served, s = lists.asking()
+		served, assume = lists.servedWithBestRequest()
 	}
-	var doubts []rule
-	var unknown []string
+	var uncertain []rule
+	var exprs []string
 	for _, list := range lists {
 		for _, r := range list {
-			if about := r.unknown(); about != nil {
-				doubts, unknown = append(doubts, r), append(unknown, about...)
+			if about := r.nonAddressExprs(); about != nil {
+				uncertain, exprs = append(uncertain, r), append(exprs, about...)
 			}
 		}
 	}
-	if doubts == nil {
-		return served, s
+	if uncertain == nil {
+		return served, assume
 	}
-	in, out := lists.uncertain(s, unknown)
-	if served.Empty() && !out.Empty() { // Such a listener would be useless, so the operator has to decide.
-		for _, r := range doubts[:min(len(doubts), maxDoubts)] {
+	servedInDoubt, refusedInDoubt := lists.possibleErrors(assume, exprs)
+	if served.Empty() && !refusedInDoubt.Empty() {
+		// A listener that refuses everybody is useless. So serve those whom HAProxy may accept, and report the risk.
+		for _, r := range uncertain[:min(len(uncertain), maxUncertainRules)] {
 			im.noteLooser(r.line, "HAProxy accepts only some clients, depending on %s, which mqedge cannot check, so all clients would be "+
-				"served", convert.Quote(strings.Join(r.unknown(), ", ")))
+				"served", convert.Quote(strings.Join(r.nonAddressExprs(), ", ")))
 		}
-		return out, s
+		return refusedInDoubt, assume
 	}
-	if len(doubts) > maxDoubts {
-		im.noteDifference(doubts[0].line, unknown, served, in, out)
-		return served, s
+	// The result is final. Only notes remain.
+	if len(uncertain) > maxUncertainRules {
+		im.noteDifference(uncertain[0].line, exprs, served, servedInDoubt, refusedInDoubt)
+		return served, assume
 	}
-	for _, r := range doubts {
-		alsoIn, alsoOut := lists.uncertain(s, r.unknown())
-		im.noteDifference(r.line, r.unknown(), served, alsoIn, alsoOut)
-		in, out = in.Without(alsoIn), out.Without(alsoOut)
+	for _, r := range uncertain {
+		ruleServed, ruleRefused := lists.possibleErrors(assume, r.nonAddressExprs())
+		im.noteDifference(r.line, r.nonAddressExprs(), served, ruleServed, ruleRefused)
+		servedInDoubt, refusedInDoubt = servedInDoubt.Without(ruleServed), refusedInDoubt.Without(ruleRefused)
 	}
-	last := doubts[len(doubts)-1]
-	im.noteDifference(last.line, last.unknown(), served, in, out) // decided by several rules together
-	return served, s
+	last := uncertain[len(uncertain)-1]
+	im.noteDifference(last.line, last.nonAddressExprs(), served, servedInDoubt, refusedInDoubt) // These depend on several rules together.
+	return served, assume
 }
 
-// asking finds the properties that HTTP requests need if the rules accept no others: a single one if that is enough, such as a path.
-func (all ruleLists) asking() (served convert.Addresses, s situation) {
-	var requests []string
+// servedWithBestRequest handles rules that accept only certain HTTP requests, such as "deny unless { path /mqtt }". It assumes that one
+// test of the request is true, or that all are, and picks the assumption that serves the most addresses.
+func (all ruleLists) servedWithBestRequest() (served convert.Addresses, assume assumptions) {
+	var requestTests []string
 	for _, list := range all {
 		for _, r := range list {
 			for _, t := range r.condition.tests() {
-				if t.request {
-					requests = append(requests, t.unknown)
+				if t.aboutRequest {
+					requestTests = append(requestTests, t.nonAddressExpr)
 				}
 			}
 		}
 	}
-	for i := range len(requests) + 1 {
-		asked := requests
-		if i < len(requests) {
-			asked = requests[i : i+1]
+	for i := range len(requestTests) + 1 {
+		trueTests := requestTests
+		if i < len(requestTests) {
+			trueTests = requestTests[i : i+1]
 		}
-		if got := all.served(situation{asked: asked}).surely; got.Size() > served.Size() {
-			served, s = got, situation{asked: asked}
+		if got := all.served(assumptions{assumedTrue: trueTests}).definitely; got.Size() > served.Size() {
+			served, assume = got, assumptions{assumedTrue: trueTests}
 		}
 	}
-	return served, s
+	return served, assume
 }
 
-// unknown returns the conditions of a rule that mqedge cannot evaluate.
-func (r rule) unknown() []string {
+// nonAddressExprs returns the tests of a rule that the client's address does not decide, such as "path /mqtt".
+func (r rule) nonAddressExprs() []string {
 	var all []string
 	for _, t := range r.condition.tests() {
-		if t.unknown != "" && !slices.Contains(all, t.unknown) {
-			all = append(all, t.unknown)
+		if t.nonAddressExpr != "" && !slices.Contains(all, t.nonAddressExpr) {
+			all = append(all, t.nonAddressExpr)
 		}
 	}
 	return all
 }
 
-// uncertain returns who is accepted although HAProxy may refuse them, depending on unknown tests, and who is refused although it may accept
-// them.
-func (all ruleLists) uncertain(s situation, unknown []string) (in, out convert.Addresses) {
-	open := map[string]bool{}
-	for _, text := range unknown {
-		open[text] = true
+// possibleErrors returns the addresses whose result depends on the tests in exprs. mqedge serves servedInDoubt although HAProxy may
+// refuse them, and refuses refusedInDoubt although HAProxy may accept them.
+func (all ruleLists) possibleErrors(assume assumptions, exprs []string) (servedInDoubt, refusedInDoubt convert.Addresses) {
+	undecided := map[string]bool{}
+	for _, text := range exprs {
+		undecided[text] = true
 	}
-	for _, s.connections = range []int{0, math.MaxInt} {
-		s.open = nil
-		served := all.served(s).surely
-		s.open = open
-		may := all.served(s)
-		in, out = in.Or(served.Without(may.surely)), out.Or(may.perhaps.Without(served))
+	for _, assume.connections = range []int{0, math.MaxInt} { // Below and above every connection limit.
+		assume.undecided = nil
+		served := all.served(assume).definitely
+		assume.undecided = undecided
+		bounds := all.served(assume)
+		servedInDoubt = servedInDoubt.Or(served.Without(bounds.definitely))
+		refusedInDoubt = refusedInDoubt.Or(bounds.possibly.Without(served))
 	}
-	return in, out
+	return servedInDoubt, refusedInDoubt
 }
 
-// noteDifference adds a note about the clients for whom the result may differ from HAProxy, because of unknown tests.
-func (im *importer) noteDifference(l *line, unknown []string, served, in, out convert.Addresses) {
-	about := convert.Quote(strings.Join(unknown, ", "))
-	if !in.Empty() {
+// noteDifference adds notes about the results of [ruleLists.possibleErrors].
+func (im *importer) noteDifference(l *line, exprs []string, served, servedInDoubt, refusedInDoubt convert.Addresses) {
+	about := convert.Quote(strings.Join(exprs, ", "))
+	if !servedInDoubt.Empty() {
 		who := "clients"
-		if !served.Without(in).Empty() {
-			who += " from " + in.Origin()
+		if !served.Without(servedInDoubt).Empty() {
+			who += " from " + servedInDoubt.Origin() // Such as "10.0.0.0/8".
 		}
 		instead := ""
 		if strings.Contains(about, "_rate") {
@@ -200,43 +209,44 @@ func (im *importer) noteDifference(l *line, unknown []string, served, in, out co
 		}
 		im.noteLooser(l, "HAProxy refuses some %s, depending on %s, which mqedge cannot check, so it serves them%s", who, about, instead)
 	}
-	if !out.Empty() {
+	if !refusedInDoubt.Empty() {
 		im.noteStricter(l, "HAProxy accepts some clients from %s, depending on %s, which mqedge cannot check, so it refuses them",
-			out.Origin(), about)
+			refusedInDoubt.Origin(), about)
 	}
 }
 
-// behindProxy writes the result of rules if peers send a PROXY header.
-func (r *ruleReader) behindProxy(peers, clients ruleLists, first bind, comments map[string]string) (why string) {
-	im, l, senders := r.importer, r.listener, r.senders
-	accepted, _ := im.decide(peers)
-	served, asked := im.decide(clients)
-	if first.like.proxy && !senders.Empty() && !senders.Not().Empty() {
-		im.noteLooser(first.from, "accept-proxy requires a PROXY header from every peer, but proxy_protocol.trust lists only the peers of "+
+// writeProxiedAccess is like writeDirectAccess for a listener that gets PROXY headers, and also sets proxy_protocol. It returns why the
+// listener cannot be imported, or "".
+func (r *ruleReader) writeProxiedAccess(peers, clients ruleLists, first bind, comments map[string]string) (why string) {
+	im, l, senders := r.importer, r.listener, r.proxySenders
+	accepted, _ := im.servedAddresses(peers)
+	served, assume := im.servedAddresses(clients)
+	if onlySomeSend := !senders.Empty() && !senders.Not().Empty(); first.settings.acceptProxy && onlySomeSend {
+		im.noteLooser(first.line, "accept-proxy requires a PROXY header from every peer, but proxy_protocol.trust lists only the peers of "+
 			"the expect-proxy rule; mqedge refuses other peers if they send a header, and serves them if they do not")
 	}
 	if senders.Empty() {
 		senders = convert.Everyone()
 	}
 	trust, served, refused, ok := convert.Access{Peers: accepted, Senders: senders, Clients: served}.Listener()
-	if !ok {
+	if !ok { // mqedge would have to refuse most clients, even behind a load balancer.
 		return fmt.Sprintf("HAProxy accepts connections only from %s, whichever client the PROXY header names, but mqedge would also "+
 			"serve other peers that send no header: block those with a firewall, replace the rule with expect-proxy layer4 if { src … } "+
 			"for the load balancers, remove accept-proxy, and import again", accepted)
 	}
 	if !refused.Empty() {
-		im.noteStricter(first.from,
+		im.noteStricter(first.line,
 			"HAProxy refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
 				"refuses them in both cases", refused)
 	}
 	r.writeAccess(served, peers, clients)
-	im.writePerIP(clients, asked, l)
-	if n, exempt := im.perIP(peers, situation{}); n > 0 && (l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP) {
+	im.writePerIP(clients, assume, l)
+	if n, exempt := im.perIPLimit(peers, assumptions{}); n > 0 && (l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP) {
 		l.MaxConnectionsPerIP = n
-		im.noteLooser(first.from, "HAProxy counts the connections of each load balancer, but mqedge applies max_connections_per_ip %d to "+
+		im.noteLooser(first.line, "HAProxy counts the connections of each load balancer, but mqedge applies max_connections_per_ip %d to "+
 			"each client behind it", n)
 		if !exempt.Empty() {
-			im.noteStricter(first.from,
+			im.noteStricter(first.line,
 				"HAProxy exempts connections from %s from this limit, but mqedge applies it to the clients behind them",
 				exempt)
 		}
@@ -246,9 +256,9 @@ func (r *ruleReader) behindProxy(peers, clients ruleLists, first bind, comments 
 	}
 	p := configs.DefaultProxyProtocol()
 	p.Trust = trust.Prefixes()
-	if trust.Most() {
+	if trustsHalfOrMore := trust.Most(); trustsHalfOrMore {
 		comments[".proxy_protocol.trust"] = "dangerous: list only your load balancers"
-		im.note(first.from, "accept-proxy trusts the PROXY header of every peer, so anybody could claim any address: "+
+		im.note(first.line, "accept-proxy trusts the PROXY header of every peer, so anybody could claim any address: "+
 			"list only your load balancers in proxy_protocol.trust; other peers are then served without a header")
 	}
 	l.ProxyProtocol = &p

@@ -5,16 +5,18 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// account tells the draft about a frontend, after its import.
-func (im *importer) account(f *section) {
-	if f.disabled() {
+// recordOriginal describes a frontend to package convert, after the attempt to import it. From these descriptions, convert builds the table
+// of ports, and fails an import that would lose the clients of a broker or the hook calls of EMQX.
+func (im *importer) recordOriginal(frontend *section) {
+	if frontend.disabled() {
 		return
 	}
-	o := convert.Original{At: f.head.place()}
-	var front []int
-	for _, l := range slices.Concat(f.lines, f.conditional) {
+	o := convert.Original{At: frontend.head.place()}
+	var bindPorts []int
+	for _, l := range slices.Concat(frontend.lines, frontend.linesInsideIf) {
 		if !l.begins("bind") {
 			continue
 		}
@@ -26,45 +28,56 @@ func (im *importer) account(f *section) {
 			}
 			addresses, _ := bindAddresses(text)
 			o.Sockets = append(o.Sockets, convert.Socket{At: l.place(), Addresses: addresses, UDP: udp})
-			front = append(front, convert.Ports(addresses)...)
+			bindPorts = append(bindPorts, convert.Ports(addresses)...)
 		}
 	}
-	for _, s := range im.scope(f) {
+	for _, s := range im.affectingSections(frontend) { // Notes within o.Scope are shown for the frontend's ports.
 		o.Scope = append(o.Scope, s.span())
 	}
-	o.Scope = append(o.Scope, im.globals...)
-	all, rules := im.reachable(f), rulesOf(f)
-	brokers := slices.DeleteFunc(slices.Clone(all), func(b *section) bool {
-		st := im.evidenceOf(b)
-		st.Front, st.HTTP, st.MQTT = front, f.http() || b.http(), st.MQTT || rules.MQTT
-		if len(all) == 1 {
-			st.Names, st.MQTTPath = append(slices.Clip(st.Names), f.name), st.MQTTPath || rules.MQTTPath
+	o.Scope = append(o.Scope, im.globalSpans...)
+	// Guess the brokers from the evidence: ports, names and rules.
+	backends, frontendEvidence := im.usableBackends(frontend), ruleEvidence(frontend)
+	brokers := slicesx.Filter(backends, func(b *section) bool {
+		evidence := im.backendEvidence(b)
+		evidence.Front = bindPorts // The ports that clients connect to.
+		evidence.HTTP = frontend.http() || b.http()
+		evidence.MQTT = evidence.MQTT || frontendEvidence.MQTT
+		if len(backends) == 1 { // Otherwise the frontend's name and paths may describe another backend.
+			evidence.Names = append(slices.Clip(evidence.Names), frontend.name)
+			evidence.MQTTPath = evidence.MQTTPath || frontendEvidence.MQTTPath
 		}
-		return im.http2(b) || !st.Broker()
+		return !im.isGRPCBackend(b) && evidence.Broker()
 	})
-	// One unused backend is often a spare for failures, unless the rules choose it by the protocol.
-	unused := slices.DeleteFunc(slices.Clone(brokers), func(b *section) bool { return f.ledTo[b] })
-	o.Broker, o.Cut = len(brokers) > 0, len(unused) == len(brokers) || len(unused) > 0 && im.separatesMQTT(f)
-	if f.skipped && !f.statistics() { // HAProxy passes on every WebSocket, and any of them may carry MQTT.
-		o.Broker = o.Broker || slices.ContainsFunc(all, func(b *section) bool {
-			return (f.http() || b.http()) && !im.http2(b) && len(b.under("server"))+len(b.under("server-template")) > 0
+	// A broker without a route is often just a standby. So it counts as lost only if no broker has a route, or if the rules choose
+	// backends by protocol.
+	hasRoute := func(b *section) bool { return frontend.chosenBackends[b] }
+	unrouted := slices.DeleteFunc(slices.Clone(brokers), hasRoute)
+	lostBrokerRoute := len(unrouted) == len(brokers) || len(unrouted) > 0 && im.separatesMQTT(frontend)
+	var mayLoseWebSockets, mayHaveUnseenBroker bool
+	if frontend.skipped && !frontend.isStatisticsPage() { // Any WebSocket of a skipped frontend may carry MQTT.
+		mayLoseWebSockets = slices.ContainsFunc(backends, func(b *section) bool {
+			return (frontend.http() || b.http()) && !im.isGRPCBackend(b) && len(b.allLines("server"))+len(b.allLines("server-template")) > 0
 		})
 	}
-	if len(all) == 0 && !f.http() { // Its backend may be in another file, or inside .if.
-		name := f.last("default_backend").arg(1)
-		o.Broker = (name != "" && im.backends[name] == nil || f.conditional != nil) && convert.Stream{Front: front}.Broker()
+	if len(backends) == 0 && !frontend.http() { // Its backend may be in another file, or inside .if.
+		name := frontend.last("default_backend").arg(1)
+		namesUnknownBackend := name != "" && im.backends[name] == nil
+		portsMayBeMQTT := convert.Stream{Front: bindPorts}.Broker()
+		mayHaveUnseenBroker = (namesUnknownBackend || frontend.linesInsideIf != nil) && portsMayBeMQTT
 	}
-	hooks := slices.DeleteFunc(slices.Clone(all), func(b *section) bool { return !im.http2(b) || im.callsOf(f, b) != hookCalls })
+	o.Broker = len(brokers) > 0 || mayLoseWebSockets || mayHaveUnseenBroker
+
+	hooks := slicesx.Filter(backends, func(b *section) bool { return im.isGRPCBackend(b) && im.grpcKind(frontend, b) == hookTraffic })
 	o.Hooks = len(hooks) > 0
-	lacksHooks := o.Hooks && im.readsHTTP(f) && !slices.ContainsFunc(hooks, func(b *section) bool { return f.ledTo[b] })
-	o.Cut = o.Broker && o.Cut || lacksHooks
+	lostHookRoute := o.Hooks && im.readsHTTP(frontend) && !slices.ContainsFunc(hooks, hasRoute)
+	o.Cut = o.Broker && lostBrokerRoute || lostHookRoute // Cut: the import has dropped essential routes.
 	im.Account(o)
 }
 
-// span returns the range of a section.
+// span returns the positions of a section's first and last line, counted across all files.
 func (s *section) span() convert.Span {
 	span := convert.Span{First: s.head.at.Order, Last: s.head.at.Order}
-	for _, lines := range [][]*line{s.lines, s.conditional} {
+	for _, lines := range [][]*line{s.lines, s.linesInsideIf} {
 		if len(lines) > 0 {
 			span.Last = max(span.Last, lines[len(lines)-1].at.Order)
 		}

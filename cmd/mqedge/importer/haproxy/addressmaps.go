@@ -22,11 +22,11 @@ type networkEntry = convert.Entry[netip.Prefix]
 // really does, and a note names each entry that never matched.
 func (r *ruleReader) addressRoutes(m backendMap) []mapRoute {
 	im, entriesFor := r.importer, m.addressesAsText
-	if m.byNetwork {
+	if m.isMapIP {
 		entriesFor = m.networks
 		for _, e := range m.entries {
-			if _, ok := network(e.Key); !ok {
-				im.noteLooser(m.from, "%s", skippedNote(e.Key))
+			if _, ok := parseNetwork(e.Key); !ok {
+				im.noteLooser(m.line, "%s", skippedNote(e.Key))
 			}
 		}
 	}
@@ -36,11 +36,11 @@ func (r *ruleReader) addressRoutes(m backendMap) []mapRoute {
 	if plain && mapped {
 		// A route cannot tell the two forms apart, so the routes follow the plain form, which must agree with the mapped form.
 		if entriesIfMapped, _ := entriesFor(true); !slices.Equal(entries, entriesIfMapped) {
-			im.noteLooser(m.from, "HAProxy sees some IPv4 clients as ::ffff:ADDRESS, for which this map has other results, but mqedge "+
+			im.noteLooser(m.line, "HAProxy sees some IPv4 clients as ::ffff:ADDRESS, for which this map has other results, but mqedge "+
 				"treats both forms alike")
 		}
 	}
-	im.noteUnmatched(m.from, neverMatched)
+	im.noteUnmatched(m.line, neverMatched)
 	var routes []mapRoute
 	for _, group := range convert.NetworkGroups(entries) {
 		route := convert.AnyClient()
@@ -57,17 +57,17 @@ func (r *ruleReader) addressRoutes(m backendMap) []mapRoute {
 //
 // An address that a load balancer forwards, in a PROXY header or an HTTP header, is plain on either kind of socket.
 func (r *ruleReader) formsOfIPv4() (plain, mapped bool) {
-	allSendProxyHeader := r.binds[0].like.proxy || r.senders.Not().Empty()
+	allSendProxyHeader := r.binds[0].settings.acceptProxy || r.proxySenders.Not().Empty()
 	if allSendProxyHeader {
 		return true, false
 	}
-	someAreForwarded := !r.senders.Empty() || !r.forwarders.Empty()
+	someAreForwarded := !r.proxySenders.Empty() || !r.forwarders.Empty()
 	plain = someAreForwarded
 	for _, b := range r.binds {
-		for _, address := range b.binds {
+		for _, address := range b.addresses {
 			port, isIPv6Wildcard := strings.CutPrefix(address, "[::]:")
 			// If the frontend also binds 0.0.0.0 on this port, that socket gets the IPv4 clients.
-			isIPv6SocketWithIPv4Clients := isIPv6Wildcard && !b.only6 && !hasAddress(r.binds, "0.0.0.0:"+port)
+			isIPv6SocketWithIPv4Clients := isIPv6Wildcard && !b.v6only && !hasAddress(r.binds, "0.0.0.0:"+port)
 			isIPv4Socket := !strings.HasPrefix(address, "[")
 			mapped = mapped || isIPv6SocketWithIPv4Clients
 			plain = plain || isIPv4Socket
@@ -147,7 +147,7 @@ func (m *backendMap) writtenNetworks() (all []writtenNetwork) {
 	var allIPv4 []writtenNetwork
 	narrowestBits := -1
 	for _, e := range m.entries {
-		ranges, ok := network(e.Key)
+		ranges, ok := parseNetwork(e.Key)
 		if !ok {
 			continue
 		}

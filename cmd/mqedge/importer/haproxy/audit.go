@@ -9,14 +9,16 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// risk records why a line makes every listener looser in whose scope it is. [importer.audit] reports it for each of them.
-func (l *line) risk(format string, args ...any) {
+// addRisk records a risk: a reason why, because of this line, mqedge could serve clients that HAProxy refuses. [importer.reportRisks]
+// reports it for each frontend that the line affects.
+func (l *line) addRisk(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(l.risks, text) {
 		l.risks = append(l.risks, text)
 	}
 }
 
-// classify looks up each line of a section in the table, and records its risks and notes.
+// classify looks up each line of a section in the [keywordTable], whose [class] says whether the keyword is translated or skipped, and
+// records the line's risks and notes.
 func (im *importer) classify(s *section) {
 	scope := s.kind
 	switch s.kind {
@@ -26,28 +28,30 @@ func (im *importer) classify(s *section) {
 	default:
 		return
 	}
-	for _, l := range slices.Concat(s.lines, s.conditional) {
+	for _, l := range slices.Concat(s.lines, s.linesInsideIf) {
 		words := l.words
 		if (words[0] == "no" || words[0] == "default") && len(words) > 1 && !l.begins("no", "log") {
 			words = words[1:]
 		}
-		k, length := im.keywords.find(scope, words)
-		if len(words) == len(l.words) || k.class == risky && length == 0 { // A keyword that is turned off needs no note.
-			l.apply(k, "")
+		k, matchedWords := im.keywords.find(scope, words)
+		isTurnedOff, isUnknown := len(words) < len(l.words), k.class == risky && matchedWords == 0
+		if !isTurnedOff || isUnknown {
+			l.recordKeyword(k, "")
 		}
-		l.checkArguments(k, words[length:])
+		l.checkArguments(k, words[matchedWords:])
 		if kind, parameters := l.parameters(); kind != "" {
 			for _, p := range im.keywords.parameters(kind, parameters) {
-				l.applyParameter(p)
+				l.recordParameter(p)
 			}
 		}
-		if l.conditional && k.class == guard {
-			l.risk("the importer cannot evaluate the .if around this line, so the line is skipped, and clients that it refuses are served")
+		controlsAccess := k.class == guard
+		if l.insideIf && controlsAccess {
+			l.addRisk("the importer cannot evaluate the .if around this line, so the line is skipped, and clients that it refuses are served")
 		}
 		for _, name := range l.unset {
 			const text = "the variable %s is not set, so it is empty: run the import with HAProxy's environment"
-			if k.class == guard || words[0] == "bind" {
-				l.risk(text, convert.Quote(name))
+			if controlsAccess || words[0] == "bind" {
+				l.addRisk(text, convert.Quote(name))
 			} else {
 				im.note(l, text, convert.Quote(name))
 			}
@@ -55,25 +59,25 @@ func (im *importer) classify(s *section) {
 	}
 }
 
-// apply records the risk or the note of a keyword.
-func (l *line) apply(k keyword, prefix string) {
+// recordKeyword records the risk or the note of a keyword.
+func (l *line) recordKeyword(k keyword, prefix string) {
 	switch {
 	case k.class == risky:
-		l.risk("%s%s", prefix, k.note)
-	case k.class == missed && l.arg(slices.Index(l.words, k.name)+1) == "0": // It turns the limit off.
+		l.addRisk("%s%s", prefix, k.note)
+	case k.class == noticeable && l.arg(slices.Index(l.words, k.name)+1) == "0": // A limit of 0 is off, so nothing is lost.
 	case k.note != "":
 		k.note = prefix + k.note
-		l.remarks = append(l.remarks, k)
+		l.keywordNotes = append(l.keywordNotes, k)
 	}
 }
 
-func (l *line) applyParameter(p parameter) {
-	l.apply(p.keyword, p.String()+": ")
+func (l *line) recordParameter(p parameter) {
+	l.recordKeyword(p.keyword, p.String()+": ")
 	switch {
 	case p.incomplete:
-		l.risk("%s has no value: correct the line", p)
+		l.addRisk("%s has no value: correct the line", p)
 	case p.name == "verify" && !slices.Contains([]string{"none", "optional", "required"}, p.value):
-		l.risk("%s is invalid, so certificates may not be verified: correct the line", p)
+		l.addRisk("%s is invalid, so certificates may not be verified: correct the line", p)
 	}
 }
 
@@ -82,15 +86,15 @@ func (l *line) checkArguments(k keyword, args []string) {
 	if l.isRule() {
 		var condition []string
 		if args, condition = cutCondition(args); len(condition) == 1 {
-			l.risk("%s has no condition: correct the line", condition[0])
+			l.addRisk("%s has no condition: correct the line", condition[0])
 		}
 	}
 	if len(args) > k.args {
-		l.risk("%s is not expected here and is skipped, so a rule may be lost: correct the line",
+		l.addRisk("%s is not expected here and is skipped, so a rule may be lost: correct the line",
 			convert.Quote(strings.Join(args[k.args:], " ")))
 	}
 	if l.begins("acl") && len(args) < 2 {
-		l.risk("the ACL has no test: correct the line")
+		l.addRisk("the ACL has no test: correct the line")
 	}
 }
 
@@ -106,7 +110,7 @@ func cutCondition(words []string) (args, condition []string) {
 	return words, nil
 }
 
-// parameters returns the parameters of a line and their scope in the table, or "" if the keyword has none.
+// parameters returns the parameters of a line and their scope in the keyword table, or "" if the keyword has none.
 func (l *line) parameters() (scope string, words []string) {
 	switch l.words[0] {
 	case "bind":
@@ -123,8 +127,8 @@ func (l *line) parameters() (scope string, words []string) {
 	return "", nil
 }
 
-// scope returns the sections that affect the clients of a frontend, apart from global.
-func (im *importer) scope(f *section) []*section {
+// affectingSections returns the sections that affect the clients of a frontend, apart from global.
+func (im *importer) affectingSections(f *section) []*section {
 	var all []*section
 	for _, s := range append([]*section{f}, im.backendsOf(f)...) {
 		for ; s != nil; s = s.defaults {
@@ -144,10 +148,10 @@ func (im *importer) resolversOf(s *section) []*section {
 	return all
 }
 
-// audit reports the risks of all lines in the sections.
-func (im *importer) audit(sections ...*section) {
+// reportRisks reports the risks of all lines in the sections.
+func (im *importer) reportRisks(sections ...*section) {
 	for _, s := range sections {
-		for _, l := range slices.Concat([]*line{s.head}, s.lines, s.conditional) {
+		for _, l := range slices.Concat([]*line{s.head}, s.lines, s.linesInsideIf) {
 			for _, text := range l.risks {
 				im.noteLooser(l, "%s", text)
 			}
@@ -155,28 +159,28 @@ func (im *importer) audit(sections ...*section) {
 	}
 }
 
-// remarks adds the notes that the table has for the lines of a section, or one for the section if it is not imported.
-func (im *importer) remarks(s *section) {
+// reportKeywordNotes adds the notes that classify found for the lines of a section, or a single note if the section is not imported.
+func (im *importer) reportKeywordNotes(s *section) {
 	switch {
 	case s.skipped:
 	case s.kind == "peers":
 		im.Detail(s.head.place(), peersDetail)
 	case sectionNotes()[s.kind] != "":
 		im.noteHarmless(s.head, sectionNotes()[s.kind])
-	case s.kind == "backend" && !im.reached[s]:
+	case s.kind == "backend" && !im.imported[s]:
 		im.Detail(s.head.place(), "left out, because no imported frontend uses %s", convert.Quote(s.name))
-	case s.kind == "resolvers" && !im.reached[s]:
+	case s.kind == "resolvers" && !im.imported[s]:
 		im.note(s.head, "skipped, so the system's resolver looks up the endpoints' names; if it cannot resolve one, add dns: {name: "+
 			"…, port: …, resolver: …} to the upstream")
 	default:
 		for _, l := range s.lines {
-			for _, k := range l.remarks {
+			for _, k := range l.keywordNotes {
 				switch k.class {
 				case limiting:
 					im.noteStricter(l, "%s", k.note)
-				case missed:
-					im.lost(l, k.name, "%s", k.note)
-				case automatic:
+				case noticeable:
+					im.noteLost(l, k.name, "%s", k.note)
+				case detailOnly:
 					im.Detail(l.place(), "%s", k.note)
 				default:
 					im.noteHarmless(l, k.note)
@@ -185,11 +189,11 @@ func (im *importer) remarks(s *section) {
 		}
 	}
 	if s.kind == "defaults" { // It may have no frontend, and its risks must not go unmentioned.
-		im.Server(func() { im.audit(s) })
+		im.Server(func() { im.reportRisks(s) }) // Server scopes the risks, which would otherwise affect all listeners.
 	}
 }
 
-// noteHarmless adds the note about a line without which the same clients are served. It must be called after the import of all frontends.
+// noteHarmless adds the note about a skipped line that does not affect access. It must be called after the import of all frontends.
 func (im *importer) noteHarmless(l *line, text string) {
 	// Debian's stock file has error pages in its defaults, but a frontend in mode tcp never sends one.
 	if text == ownErrorPages && !im.servesHTTP() {

@@ -6,41 +6,42 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// ofBackend returns the rules that apply after a frontend has chosen b.
-func (r *ruleReader) ofBackend(b *section) ruleLists {
-	lists := ruleLists{r.list(b, "tcp-request", "content")}
+// readBackendRules returns the rules that apply after a frontend has chosen b.
+func (r *ruleReader) readBackendRules(b *section) ruleLists {
+	lists := ruleLists{r.parseRules(b, "tcp-request", "content")}
 	if b.http() {
-		lists = append(lists, r.list(b, "http-request"), r.list(b, "redirect"))
+		lists = append(lists, r.parseRules(b, "http-request"), r.parseRules(b, "redirect"))
 	}
-	r.forwardFor(b)
+	r.importForwardFor(b)
 	return lists
 }
 
-// backendRules are the rules of one of several backends.
+// backendRules are the access rules and headers of one backend, as routes. They cannot go into the listener's allow and deny, because those
+// would also apply to the clients of other backends.
 type backendRules struct {
-	decision decision // for all clients that are sent to it
-	headers  map[string]string
+	routes  routeList // Each route refuses some of the backend's clients, or passes them on to it.
+	headers map[string]string
 }
 
-// withBackendRules replaces each route by those that the rules of its backend need.
-func (r *ruleReader) withBackendRules(f *section, routes decision) decision {
-	known := map[*section]backendRules{}
-	var all decision
+// withBackendRules expands each route into routes that also apply the rules of its backend.
+func (r *ruleReader) withBackendRules(f *section, routes routeList) routeList {
+	cache := map[*section]backendRules{}
+	var all routeList
 	for _, route := range routes {
-		if route.Refuse || route.to == f { // The listener has the rules of f.
+		if route.Refuse || route.backend == f { // A listen section is its own backend, and the listener already has its rules.
 			all = append(all, route)
 			continue
 		}
-		rules, read := known[route.to]
-		if !read {
-			rules = r.rulesOf(route.to)
-			known[route.to] = rules
+		rules, cached := cache[route.backend]
+		if !cached {
+			rules = r.translateBackendRules(route.backend)
+			cache[route.backend] = rules
 		}
-		narrowed, ok := rules.decision.within(route.Route)
+		narrowed, ok := rules.routes.narrowedTo(route.Route)
 		if !ok {
-			r.importer.noteLooser(route.to.head, "routes cannot combine the rules of this backend with the conditions that select it, so "+
+			r.importer.noteLooser(route.backend.head, "routes cannot combine the rules of this backend with the conditions that select it, so "+
 				"clients that it refuses are served")
-			narrowed = decision{route}
+			narrowed = routeList{route}
 		}
 		for _, each := range narrowed {
 			if !each.Refuse && len(rules.headers) > 0 {
@@ -52,31 +53,31 @@ func (r *ruleReader) withBackendRules(f *section, routes decision) decision {
 	return all
 }
 
-// rulesOf translates the rules of a backend, and adds notes about those that routes cannot have.
-func (r *ruleReader) rulesOf(b *section) backendRules {
-	own := *r // set-src in one backend changes nothing for the others
-	own.refusals, own.headers = nil, map[string]string{}
-	im, lists := r.importer, own.byAddress(own.ofBackend(b))
-	served, _ := im.decide(lists)
+// translateBackendRules translates the rules of a backend, and adds notes about those that routes cannot have.
+func (r *ruleReader) translateBackendRules(b *section) backendRules {
+	reader := *r // A copy, so that set-src in one backend changes nothing for the others.
+	reader.routeRules, reader.headers = nil, map[string]string{}
+	im, lists := r.importer, reader.separateRouteRules(reader.readBackendRules(b)) // This also fills reader.routeRules.
+	served, _ := im.servedAddresses(lists)
 	for _, each := range slices.Concat(lists...) {
-		im.noteCopied(each, "the source conditions of the routes")
-		if each.limits() {
+		im.noteCopiedAddresses(each, "the source conditions of the routes")
+		if each.hasConnLimit() {
 			im.noteLooser(each.line, "skipped, so these clients have no connection limit: "+
 				"set max_connections_per_ip, which applies to all clients of a listener")
 		}
 	}
-	d := own.guarded(decision{{Route: convert.AnyClient(), to: b}}, own.refusals)
-	switch refused := refusal(); {
+	routes := reader.applyRules(routeList{{Route: convert.AnyClient(), backend: b}}, reader.routeRules)
+	switch refused, refusedAddresses := refuseAll(), served.Not(); {
 	case served.Empty():
-		d = refused
-	case !served.Not().Empty():
-		refused[0].Source = served.Not().Prefixes()
-		d = append(refused, d...)
+		routes = refused
+	case !refusedAddresses.Empty():
+		refused[0].Source = refusedAddresses.Prefixes()
+		routes = append(refused, routes...)
 	}
-	return backendRules{d, own.headers}
+	return backendRules{routes, reader.headers}
 }
 
 // hasRules reports whether a backend may refuse or change requests.
 func (s *section) hasRules() bool {
-	return s.under("http-request") != nil || s.under("tcp-request") != nil
+	return s.allLines("http-request") != nil || s.allLines("tcp-request") != nil
 }

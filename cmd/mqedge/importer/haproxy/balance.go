@@ -11,9 +11,9 @@ import (
 
 // balance reads the balancing policy of a backend, and the values by which clients stick to a server.
 func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream) {
-	how := convert.Balancing{Method: "least_conn", Affinities: sticky(b)}
-	if !b.on("allbackups") {
-		how.OneBackup = &b.head.at
+	how := convert.Balancing{Method: "least_conn", Affinities: stickyRules(b)}
+	if !b.hasOption("allbackups") {
+		how.OneBackup = &b.head.at // HAProxy uses only the first working backup. The position is for a note about that.
 	}
 	line := b.last("balance")
 	switch policy, _, _ := strings.Cut(line.arg(1), "("); policy {
@@ -22,7 +22,7 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 	case "leastconn":
 	case "first":
 		how.Method = "first"
-		if slices.ContainsFunc(b.own("server"), hasID) {
+		if slices.ContainsFunc(b.ownLines("server"), hasID) {
 			im.noteStricter(line,
 				"HAProxy takes the servers in the order of their ids, and mqedge in that of endpoints: sort them if they differ")
 		}
@@ -46,9 +46,9 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 
 func hasID(server *line) bool { return slices.Contains(server.from(3), "id") }
 
-// sticky returns the rules that take precedence over balance. Their conditions are ignored, which only keeps more clients together.
-func sticky(b *section) (all []convert.Affinity) {
-	for _, line := range b.own("stick") {
+// stickyRules returns the rules that take precedence over balance. Their conditions are ignored, which only keeps more clients together.
+func stickyRules(b *section) (all []convert.Affinity) {
+	for _, line := range b.ownLines("stick") {
 		a := affinity(line, line.hashedExpression())
 		a.Table = true
 		all = append(all, a)
@@ -64,10 +64,10 @@ func sticky(b *section) (all []convert.Affinity) {
 var (
 	headerSample   = regexp.MustCompile(`^(?:req\.)?f?hdr\(([a-z0-9._-]+)\)$`)
 	constantSample = regexp.MustCompile(`^((fc_)?dst(_port)?|[fb]e_(id|name)|so_id|always_(true|false)|(int|str|bool|ipv4|ipv6)\([^)]*\))(,|$)`)
-	// networkSample matches the masks that keep no more addresses together than source_net does.
+	// networkSample matches src with a mask of at least /24 (/64 for IPv6). Hashing on source_net keeps each such network together.
 	networkSample = regexp.MustCompile(`^(fc_)?src,ipmask\((2[4-9]|3[01]|255\.255\.255\.\d+)(,(6[4-9]|[7-9]\d|1\d\d))?\)$`)
-	// wholeSample matches the expressions for a hash key that have no converter after it.
-	wholeSample = regexp.MustCompile(`^[^,]+$|sni,lower$|mqtt_field_value\([^)]*\)$`)
+	// plainKeySample matches the expressions whose value is a hash key itself, such as a client id, and is not derived from one.
+	plainKeySample = regexp.MustCompile(`^[^,]+$|sni,lower$|mqtt_field_value\([^)]*\)$`)
 )
 
 // affinity describes a line that keeps together the clients for which an expression has the same value.
@@ -81,13 +81,13 @@ func affinity(l *line, expression string) convert.Affinity {
 	case networkSample.MatchString(e):
 		a.Key = "source_net"
 	default:
-		a.Key, a.Derived = hashKey(e), !wholeSample.MatchString(e)
+		a.Key, a.Derived = configKeyOf(e), !plainKeySample.MatchString(e)
 	}
 	return a
 }
 
-// hashKey returns the hash_key that an expression reads, or "".
-func hashKey(expression string) string {
+// configKeyOf returns mqedge's name for what an expression reads, such as sni, or "".
+func configKeyOf(expression string) string {
 	e := strings.ToLower(strings.ReplaceAll(expression, " ", ""))
 	first, _, _ := strings.Cut(e, ",")
 	switch {

@@ -9,13 +9,13 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// sharesWithCalls reports whether a frontend has backends both for gRPC and for other requests, and mqedge can serve both.
-func (im *importer) sharesWithCalls(f *section) bool {
+// sharesWithGRPC reports whether a frontend has backends both for gRPC and for other requests, and mqedge can serve both.
+func (im *importer) sharesWithGRPC(f *section) bool {
 	if !im.readsHTTP(f) {
 		return false
 	}
-	all := im.reachable(f)
-	if !slices.ContainsFunc(all, im.http2) || slices.ContainsFunc(append(all, f), (*section).rewrites) {
+	all := im.usableBackends(f)
+	if !slices.ContainsFunc(all, im.isGRPCBackend) || slices.ContainsFunc(append(all, f), (*section).hasUnsupportedRewrite) {
 		return false
 	}
 	calls, web := im.firstBackends(f)
@@ -24,10 +24,10 @@ func (im *importer) sharesWithCalls(f *section) bool {
 
 // firstBackends returns the first backend with servers for gRPC, and the first for other requests. Either may be nil.
 func (im *importer) firstBackends(f *section) (calls, web *section) {
-	for _, b := range slices.Backward(im.reachable(f)) {
+	for _, b := range slices.Backward(im.usableBackends(f)) {
 		switch {
 		case !im.hasServers(b):
-		case im.http2(b):
+		case im.isGRPCBackend(b):
 			calls = b
 		default:
 			web = b
@@ -36,22 +36,22 @@ func (im *importer) firstBackends(f *section) (calls, web *section) {
 	return calls, web
 }
 
-// fillShared is [importer.fill] for a frontend that shares its address with gRPC. It reads the rules once for calls and once for other
-// requests, and each reading refuses the backends of the other.
-func (im *importer) fillShared(d listenerDraft, l *configs.Listener) (why string) {
+// fillListenerWithGRPC is [importer.fillListener] for a frontend that shares its address with gRPC. It reads the rules once for gRPC
+// calls and once for other requests. Each pass refuses the requests that the rules send to a backend of the other kind.
+func (im *importer) fillListenerWithGRPC(d listenerDraft, l *configs.Listener) (why string) {
 	callBackend, webBackend := im.firstBackends(d.frontend)
 	calls, forCalls := *l, d
 	forCalls.comments = maps.Clone(d.comments)
-	if why := im.fill(forCalls, callBackend, anyCalls, &calls); why != "" {
+	if why := im.fillListener(forCalls, callBackend, grpcTraffic, &calls); why != "" {
 		return why
 	}
-	if why := im.fill(d, webBackend, requests, l); why != "" {
+	if why := im.fillListener(d, webBackend, httpTraffic, l); why != "" {
 		return why
 	}
 	sameLists := slices.Equal(l.Allow, calls.Allow) && slices.Equal(l.Deny, calls.Deny)
 	switch {
 	case !sameListenerRules(l, &calls), !sameLists && l.AllowFile != "":
-		im.noteLooser(d.binds[0].from,
+		im.noteLooser(d.binds[0].line,
 			"the limits, address files or trusted peers of gRPC calls differ from those of other requests, and a "+
 				"listener has only one set, so calls get those of the other requests: give gRPC its own address")
 	case !sameLists:
@@ -74,7 +74,7 @@ func sameListenerRules(a, b *configs.Listener) bool {
 // moveListsToRoute replaces allow and deny with a first route that refuses the same clients.
 func moveListsToRoute(l *configs.Listener) {
 	if refused := allowedBy(l).Not(); !refused.Empty() {
-		first := refusal()[0].Route
+		first := refuseAll()[0].Route
 		first.Source = refused.Prefixes()
 		l.Routes = slices.Insert(l.Routes, 0, first)
 	}

@@ -8,22 +8,23 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// clients are those that take one of the routes, or all except them.
-type clients struct {
+// clientSet is the clients that match any of the routes or, if except is set, none of them.
+type clientSet struct {
 	routes []configs.Route
 	except bool
 }
 
-// clients returns for whom a condition is true, or what it depends on if routes cannot say that.
-func (c condition) clients(l *configs.Listener) (found clients, unclear string) {
+// matchingClients translates a condition into the conditions of routes. c.terms are ORed, so each term adds routes. The literals of a term
+// are ANDed, so their routes are intersected. If routes cannot express the condition, obstacle tells the operator why.
+func (c condition) matchingClients(l *configs.Listener) (found clientSet, obstacle string) {
 	single := len(c.terms) == 1 && len(c.terms[0]) == 1
-	if single && c.terms[0][0].not != c.unless {
-		found.routes, unclear = c.terms[0][0].routes(l, false)
+	if isOneNegatedACL := single && c.terms[0][0].negated != c.unless; isOneNegatedACL { // "if !acl" or "unless acl"
+		found.routes, obstacle = c.terms[0][0].routes(l, false)
 		found.except = true
-		if len(found.routes) == 0 && unclear == "" { // nobody is excepted
-			return clients{routes: []configs.Route{convert.AnyClient()}}, ""
+		if len(found.routes) == 0 && obstacle == "" { // nobody is excepted
+			return clientSet{routes: []configs.Route{convert.AnyClient()}}, ""
 		}
-		return found, unclear
+		return found, obstacle
 	}
 	if c.unless && !single {
 		return found, "several conditions after unless"
@@ -31,18 +32,19 @@ func (c condition) clients(l *configs.Listener) (found clients, unclear string) 
 	for _, term := range c.terms {
 		all := []configs.Route{convert.AnyClient()}
 		for _, literal := range term {
-			alternatives, unclear := literal.routes(l, literal.not && !single)
-			if unclear != "" {
-				return found, unclear
+			invert := literal.negated && !single // A single literal gets here only as "if acl" or "unless !acl".
+			alternatives, obstacle := literal.routes(l, invert)
+			if obstacle != "" {
+				return found, obstacle
 			}
 			var narrower []configs.Route
 			for _, a := range all {
 				for _, b := range alternatives {
-					both, some, exact := intersect(a, b)
-					if !exact {
+					both, overlap, expressible := intersect(a, b)
+					if !expressible {
 						return found, "two conditions of the same kind"
 					}
-					if some {
+					if overlap {
 						narrower = append(narrower, both)
 					}
 				}
@@ -54,33 +56,35 @@ func (c condition) clients(l *configs.Listener) (found clients, unclear string) 
 	return found, ""
 }
 
-// routes returns routes for the clients of which a test is true, or with not those of which none is.
-func (l literal) routes(listener *configs.Listener, not bool) (all []configs.Route, unclear string) {
-	var from convert.Addresses
+// routes returns routes for the clients that match the literal's ACL. The caller applies "!" and unless, and can set invert to get
+// routes for all other clients, which is possible only with address tests.
+func (l literal) routes(listener *configs.Listener, invert bool) (all []configs.Route, obstacle string) {
+	var sources convert.Addresses
 	texts := map[string]textTest{}
 	for _, t := range l.tests {
 		switch {
-		case t.limit > 0:
+		case t.connLimit > 0:
 			return nil, "a number of connections"
-		case t.unknown == "":
-			from = from.Or(t.from)
-		case t.text.isRoutableIn(listener) && !not:
+		case t.nonAddressExpr == "": // An address test.
+			sources = sources.Or(t.addresses)
+		case t.text.isRoutableIn(listener) && !invert:
 			texts[t.text.key] = texts[t.text.key].merge(t.text)
-		case t.usual && !not && !l.not:
-			from = convert.Everyone()
+		case t.usuallyTrue && !invert && !l.negated:
+			// Nearly all clients pass the test, so assume that all do. After "!", that would ignore the very clients that matter.
+			sources = convert.Everyone()
 		default:
-			return nil, t.unknown
+			return nil, t.nonAddressExpr
 		}
 	}
-	if not {
-		from = from.Not()
+	if invert {
+		sources = sources.Not()
 	}
-	if from.Not().Empty() {
+	if sources.Not().Empty() {
 		return []configs.Route{convert.AnyClient()}, ""
 	}
-	if !from.Empty() {
+	if !sources.Empty() {
 		r := convert.AnyClient()
-		r.Source = from.Prefixes()
+		r.Source = sources.Prefixes()
 		all = append(all, r)
 	}
 	for _, key := range slices.Sorted(maps.Keys(texts)) {

@@ -7,35 +7,44 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// answer is for which clients a condition is true. The two sets differ if that depends on tests that mqedge cannot evaluate.
-type answer struct{ surely, perhaps convert.Addresses }
+// addressBounds is the result of evaluating a condition for all client addresses at once. For "if { src 10.0.0.0/8 } { path /a }" with the
+// path undecided, the condition is definitely true for no address, and possibly true for 10.0.0.0/8.
+type addressBounds struct{ definitely, possibly convert.Addresses }
 
-func exactly(a convert.Addresses) answer { return answer{a, a} }
+func exactly(a convert.Addresses) addressBounds { return addressBounds{a, a} }
 
-func (a answer) not() answer { return answer{a.perhaps.Not(), a.surely.Not()} }
+func (a addressBounds) not() addressBounds {
+	return addressBounds{a.possibly.Not(), a.definitely.Not()}
+}
 
-func (a answer) and(b answer) answer { return answer{a.surely.And(b.surely), a.perhaps.And(b.perhaps)} }
+func (a addressBounds) and(b addressBounds) addressBounds {
+	return addressBounds{a.definitely.And(b.definitely), a.possibly.And(b.possibly)}
+}
 
-func (a answer) or(b answer) answer { return answer{a.surely.Or(b.surely), a.perhaps.Or(b.perhaps)} }
+func (a addressBounds) or(b addressBounds) addressBounds {
+	return addressBounds{a.definitely.Or(b.definitely), a.possibly.Or(b.possibly)}
+}
 
-// condition is the part of a line after if or unless. It is true if all literals of any term are true.
+// condition is the part of a line after if or unless. Its terms are ORed, and the literals of each term are ANDed: "if a b || !c" has the
+// terms [a b] and [!c].
 type condition struct {
 	unless bool
 	terms  [][]literal
 }
 
-// literal is an ACL, which is true if any of its tests is, or its negation.
+// literal is an ACL, possibly negated with "!". An ACL is true if any of its tests is.
 type literal struct {
-	not   bool
-	tests []test
+	negated bool
+	tests   []aclTest
 }
 
-func (c condition) holds(s situation) answer {
-	var any answer
+// trueFor returns the client addresses for which the condition is true.
+func (c condition) trueFor(assume assumptions) addressBounds {
+	var any addressBounds
 	for _, term := range c.terms {
 		all := exactly(convert.Everyone())
 		for _, l := range term {
-			all = all.and(l.holds(s))
+			all = all.and(l.trueFor(assume))
 		}
 		any = any.or(all)
 	}
@@ -45,58 +54,60 @@ func (c condition) holds(s situation) answer {
 	return any
 }
 
-// undecided returns for whom the condition is true if the tests that are not about addresses may have any result.
-func (c condition) undecided() answer {
-	s := situation{open: map[string]bool{}}
+// boundsByAddress is like trueFor, but lets each test that is not about addresses have any result.
+func (c condition) boundsByAddress() addressBounds {
+	assume := assumptions{undecided: map[string]bool{}}
 	for _, t := range c.tests() {
-		s.open[t.unknown] = true
+		assume.undecided[t.nonAddressExpr] = true
 	}
-	return c.holds(s)
+	return c.trueFor(assume)
 }
 
-func (l literal) holds(s situation) answer {
-	var any answer
+func (l literal) trueFor(assume assumptions) addressBounds {
+	var any addressBounds
 	for _, t := range l.tests {
-		any = any.or(t.holds(s))
+		any = any.or(t.trueFor(assume))
 	}
-	if l.not {
+	if l.negated {
 		return any.not()
 	}
 	return any
 }
 
-// only reports whether the literal is not negated, and has only tests of one kind.
-func (l literal) only(kind func(test) bool) bool {
-	return !l.not && !slices.ContainsFunc(l.tests, func(t test) bool { return !kind(t) })
+// requiresOnly reports whether the literal is not negated, and has only tests of one kind.
+func (l literal) requiresOnly(kind func(aclTest) bool) bool {
+	return !l.negated && !slices.ContainsFunc(l.tests, func(t aclTest) bool { return !kind(t) })
 }
 
-// ofWebSocket returns the condition without tests that are true of all requests for a WebSocket, and whether there are any. With not, it is
-// about all other requests.
-func (c condition) ofWebSocket(not bool) (rest condition, asks bool) {
+// withoutWebSocketTests removes the literals that ask for a WebSocket, such as { hdr(upgrade) -i websocket }, and reports whether there
+// were any. If negated is set, it removes their negations instead.
+func (c condition) withoutWebSocketTests(negated bool) (rest condition, removed bool) {
 	if c.unless && len(c.terms) == 1 && len(c.terms[0]) == 1 {
-		negated := c.terms[0][0]
-		negated.not = !negated.not
-		c = condition{terms: [][]literal{{negated}}}
+		inverted := c.terms[0][0]
+		inverted.negated = !inverted.negated
+		c = condition{terms: [][]literal{{inverted}}}
 	}
 	if c.unless {
 		return c, false
 	}
 	for _, term := range c.terms {
-		others := slices.DeleteFunc(slices.Clone(term), func(l literal) bool { return l.not == not && slices.ContainsFunc(l.tests, test.asksForWebSocket) })
-		rest.terms, asks = append(rest.terms, others), asks || len(others) < len(term)
+		others := slices.DeleteFunc(slices.Clone(term), func(l literal) bool {
+			return l.negated == negated && slices.ContainsFunc(l.tests, aclTest.asksForWebSocket)
+		})
+		rest.terms, removed = append(rest.terms, others), removed || len(others) < len(term)
 	}
-	return rest, asks
+	return rest, removed
 }
 
 // asksForWebSocket reports whether a test is about fields that only requests for a WebSocket have.
-func (t test) asksForWebSocket() bool {
-	text := strings.ToLower(t.unknown)
-	return strings.Contains(text, "hdr") && ofEveryWebSocket.MatchString(text)
+func (t aclTest) asksForWebSocket() bool {
+	text := strings.ToLower(t.nonAddressExpr)
+	return strings.Contains(text, "hdr") && webSocketTest.MatchString(text)
 }
 
 // tests returns all tests of a condition.
-func (c condition) tests() []test {
-	var all []test
+func (c condition) tests() []aclTest {
+	var all []aclTest
 	for _, term := range c.terms {
 		for _, l := range term {
 			all = append(all, l.tests...)
@@ -105,15 +116,15 @@ func (c condition) tests() []test {
 	return all
 }
 
-// condition parses the words from if or unless on. Without any it is always true.
-func (r *ruleReader) condition(l *line, words []string) condition {
+// parseCondition parses the words from if or unless on. Without any it is always true.
+func (r *ruleReader) parseCondition(l *line, words []string) condition {
 	c := condition{terms: [][]literal{nil}}
 	if len(words) == 0 {
 		return c
 	}
 	c.unless = words[0] == "unless"
 	if words[0] != "if" && !c.unless {
-		return condition{terms: [][]literal{{{tests: []test{unknown(words)}}}}}
+		return condition{terms: [][]literal{{{tests: []aclTest{nonAddressTest(words)}}}}}
 	}
 	for words = slices.Clone(words[1:]); len(words) > 0; {
 		if words[0] == "or" || words[0] == "||" {
@@ -121,71 +132,71 @@ func (r *ruleReader) condition(l *line, words []string) condition {
 			continue
 		}
 		var next literal
-		next, words = r.literal(l, words)
+		next, words = r.parseLiteral(l, words)
 		last := &c.terms[len(c.terms)-1]
 		*last = append(*last, next)
 	}
 	for i, term := range c.terms {
 		if len(term) == 0 {
-			l.risk("a part of the condition is empty: correct the line")
+			l.addRisk("a part of the condition is empty: correct the line")
 		}
-		if slices.ContainsFunc(term, func(l literal) bool { return l.only(func(t test) bool { return t.text.key == "sni" }) }) {
-			// Only a ClientHello has a server name.
+		if slices.ContainsFunc(term, func(l literal) bool { return l.requiresOnly(func(t aclTest) bool { return t.text.key == "sni" }) }) {
+			// Only a ClientHello has a server name, so an additional test for a ClientHello is redundant.
 			c.terms[i] = slices.DeleteFunc(term, func(l literal) bool {
-				return l.only(func(t test) bool { return strings.HasSuffix(t.unknown, "ssl_hello_type 1") })
+				return l.requiresOnly(func(t aclTest) bool { return strings.HasSuffix(t.nonAddressExpr, "ssl_hello_type 1") })
 			})
 		}
 	}
 	return c
 }
 
-// literal parses the name of an ACL or { TEST }, after any number of exclamation marks, and returns the remaining words.
-func (r *ruleReader) literal(l *line, words []string) (literal, []string) {
+// parseLiteral parses the name of an ACL or { TEST }, after any number of exclamation marks, and returns the remaining words.
+func (r *ruleReader) parseLiteral(l *line, words []string) (literal, []string) {
 	var next literal
 	for strings.HasPrefix(words[0], "!") {
-		next.not = !next.not
+		next.negated = !next.negated
 		if words[0] = words[0][1:]; words[0] == "" && len(words) > 1 {
 			words = words[1:]
 		}
 	}
 	if words[0] != "{" {
-		next.tests = r.named(l, words[0])
+		next.tests = r.namedACL(l, words[0])
 		return next, words[1:]
 	}
 	end := slices.Index(words, "}")
 	if end < 0 {
 		end = len(words)
-		l.risk("a { has no closing }: correct the line")
+		l.addRisk("a { has no closing }: correct the line")
 	}
-	next.tests = r.test(l, words[1:end])
+	next.tests = r.parseTest(l, words[1:end])
 	return next, words[min(end+1, len(words)):]
 }
 
-// named returns the tests of an ACL. An ACL of the file overrides HAProxy's own.
-func (r *ruleReader) named(l *line, name string) []test {
-	if acls := r.section.own("acl", name); acls != nil {
-		var tests []test
+// namedACL returns the tests of an ACL. An ACL of the file overrides HAProxy's own.
+func (r *ruleReader) namedACL(l *line, name string) []aclTest {
+	if acls := r.section.ownLines("acl", name); acls != nil {
+		var tests []aclTest
 		for _, acl := range acls {
-			tests = append(tests, r.test(acl, acl.words[2:])...)
+			tests = append(tests, r.parseTest(acl, acl.words[2:])...)
 		}
 		return tests
 	}
 	switch name {
 	case "TRUE", "WAIT_END", "REQ_CONTENT":
-		return []test{{from: convert.Everyone()}}
+		return constantTest(true)
 	case "FALSE":
-		return []test{{}}
+		return constantTest(false)
 	case "METH_GET", "METH_POST":
-		return r.test(nil, []string{"method", strings.TrimPrefix(name, "METH_")})
+		return r.parseTest(nil, []string{"method", strings.TrimPrefix(name, "METH_")})
 	case "LOCALHOST":
-		return r.test(nil, []string{"src", "127.0.0.1/8", "::1"})
+		return r.parseTest(nil, []string{"src", "127.0.0.1/8", "::1"})
 	}
-	t := test{unknown: name, request: strings.HasPrefix(name, "METH_") || strings.HasPrefix(name, "HTTP")}
-	if !t.request && name != "RDP_COOKIE" {
-		l.risk("there is no ACL %s in this section: correct the line", convert.Quote(name))
+	t := aclTest{nonAddressExpr: name, aboutRequest: strings.HasPrefix(name, "METH_") || strings.HasPrefix(name, "HTTP")}
+	if !t.aboutRequest && name != "RDP_COOKIE" {
+		l.addRisk("there is no ACL %s in this section: correct the line", convert.Quote(name))
 	}
-	if t.request && r.listener.Protocol == "mqtt" {
-		return known(false)
+	if t.aboutRequest && r.listener.Protocol == "mqtt" {
+		return constantTest(false)
 	}
-	return []test{t}
+	return []aclTest{t}
 }

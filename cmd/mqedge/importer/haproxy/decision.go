@@ -12,50 +12,55 @@ import (
 // maxRoutes limits the routes that rules are combined into, since each rule can multiply them.
 const maxRoutes = 1000
 
-// decision is a list of routes in their final order, of which the last is for all clients. Routes cannot negate a condition, but a decision
-// can: those who meet it take an earlier route. Its paths are exact patterns; see [finalPaths].
-type decision []routed
+// routeList is an ordered list of routes. A client takes the first route that it matches, and the last route matches all clients. A route
+// cannot negate a condition, but a list can: the clients that meet the condition take an earlier route.
+//
+// Until [withExactPaths], a path in these routes matches only itself, unless it has a * or its route has StripPath.
+type routeList []backendRoute
 
-func refusal() decision {
+func refuseAll() routeList {
 	all := convert.AnyClient()
 	all.Refuse = true
-	return decision{{Route: all}}
+	return routeList{{Route: all}}
 }
 
-// choose returns the decision that is then for clients who meet a routable condition, and otherwise for the others. ok is false if routes
-// cannot express that exactly.
-func (c condition) choose(l *configs.Listener, then, otherwise decision) (d decision, ok bool) {
+// ifElseRoutes builds an if/else from routes: clients that meet c follow ifTrue, and all others follow ifFalse. c must be
+// [condition.routable]. ok is false if routes cannot express the result exactly.
+func (c condition) ifElseRoutes(l *configs.Listener, ifTrue, ifFalse routeList) (routes routeList, ok bool) {
 	if c.unless {
-		then, otherwise = otherwise, then
+		ifTrue, ifFalse = ifFalse, ifTrue
 	}
-	d = otherwise
+	// Build from the end, like short-circuit evaluation: a client that passes a literal goes on to the next literal of the term (AND),
+	// and a client that fails goes on to the next term (OR).
+	routes = ifFalse
 	for _, term := range slices.Backward(c.terms) {
-		met := then
+		termRoutes := ifTrue
 		for _, each := range slices.Backward(term) {
-			matching, _ := each.routes(l, false)
-			yes, no := met, d
-			if each.not {
-				yes, no = no, yes
+			const invert = false // The swap below handles negation.
+			matching, _ := each.routes(l, invert)
+			ifMatch, ifNoMatch := termRoutes, routes
+			if each.negated {
+				ifMatch, ifNoMatch = ifNoMatch, ifMatch
 			}
-			if met, ok = yes.within(matching...); !ok || len(met)+len(no) > maxRoutes {
+			if termRoutes, ok = ifMatch.narrowedTo(matching...); !ok || len(termRoutes)+len(ifNoMatch) > maxRoutes {
 				return nil, false
 			}
-			met = append(met, no...).simplified()
+			termRoutes = append(termRoutes, ifNoMatch...).simplified()
 		}
-		d = met
+		routes = termRoutes
 	}
-	return d, true
+	return routes, true
 }
 
-// within returns the routes of d, each narrowed to the clients of the conditions.
-func (d decision) within(conditions ...configs.Route) (narrowed decision, ok bool) {
+// narrowedTo returns the routes, each restricted to the clients that meet one of the conditions.
+func (list routeList) narrowedTo(conditions ...configs.Route) (narrowed routeList, ok bool) {
 	for _, condition := range conditions {
-		for _, r := range d {
-			both, some, exact := intersect(r.Route, condition)
-			if !exact {
+		for _, r := range list {
+			both, overlap, expressible := intersect(r.Route, condition)
+			if !expressible {
 				return nil, false
 			}
-			if some {
+			if overlap {
 				r.Route = both
 				narrowed = append(narrowed, r)
 			}
@@ -65,10 +70,10 @@ func (d decision) within(conditions ...configs.Route) (narrowed decision, ok boo
 }
 
 // simplified removes the routes that nobody takes, and those that the next one makes unnecessary.
-func (d decision) simplified() decision {
-	var kept decision
-	for _, r := range d {
-		if slices.ContainsFunc(kept, func(before routed) bool { return covers(before.Route, r.Route) }) {
+func (list routeList) simplified() routeList {
+	var kept routeList
+	for _, r := range list {
+		if slices.ContainsFunc(kept, func(before backendRoute) bool { return covers(before.Route, r.Route) }) {
 			continue
 		}
 		for n := len(kept) - 1; n >= 0 && kept[n].sameResult(r) && covers(r.Route, kept[n].Route); n-- {
@@ -79,8 +84,9 @@ func (d decision) simplified() decision {
 	return kept
 }
 
-func (r routed) sameResult(other routed) bool {
-	return r.Refuse == other.Refuse && (r.Refuse || r.to == other.to) && r.redirects == other.redirects && slices.Equal(r.rewrites, other.rewrites)
+func (r backendRoute) sameResult(other backendRoute) bool {
+	return r.Refuse == other.Refuse && (r.Refuse || r.backend == other.backend) && r.redirects == other.redirects &&
+		slices.Equal(r.rewrites, other.rewrites)
 }
 
 // textCondition is a condition of a route on a text.
@@ -103,9 +109,10 @@ func covers(wide, narrow configs.Route) bool {
 	if wide.Protocol != "" && wide.Protocol != narrow.Protocol {
 		return false
 	}
-	theirs := textConditions(narrow)
-	for i, mine := range textConditions(wide) {
-		if !mine.empty() && (theirs[i].empty() || mine.file != theirs[i].file || !includes(mine.patterns, theirs[i].patterns...)) {
+	narrowTexts := textConditions(narrow)
+	for i, wideText := range textConditions(wide) {
+		narrowText := narrowTexts[i]
+		if !wideText.empty() && (narrowText.empty() || wideText.file != narrowText.file || !includes(wideText.patterns, narrowText.patterns...)) {
 			return false
 		}
 	}
@@ -118,31 +125,31 @@ func includes(patterns []string, others ...string) bool {
 	return !slices.ContainsFunc(others, func(p string) bool { return !set.Match(p) })
 }
 
-// intersect returns a for the clients that also meet the conditions of b, and whether there are some. exact is false if patterns overlap in
-// a way that other patterns cannot express.
-func intersect(a, b configs.Route) (both configs.Route, some, exact bool) {
-	if a.SourceFile != "" && b.Source != nil || a.Source != nil && b.SourceFile != "" { // In one route, either would be enough.
+// intersect restricts route a to the clients that also match b. overlap is false if there are none. expressible is false if a single route
+// cannot describe them.
+func intersect(a, b configs.Route) (both configs.Route, overlap, expressible bool) {
+	if a.SourceFile != "" && b.Source != nil || a.Source != nil && b.SourceFile != "" { // A route ORs source and source_file.
 		return a, false, false
 	}
-	theirs := textConditions(b)
-	for i, mine := range textConditions(a) {
-		if mine.empty() || theirs[i].empty() {
+	bTexts := textConditions(b)
+	for i, aText := range textConditions(a) {
+		if aText.empty() || bTexts[i].empty() {
 			continue
 		}
-		if mine.file != theirs[i].file {
+		if aText.file != bTexts[i].file {
 			return a, false, false
 		}
-		if includes(mine.patterns, theirs[i].patterns...) || includes(theirs[i].patterns, mine.patterns...) {
+		if includes(aText.patterns, bTexts[i].patterns...) || includes(bTexts[i].patterns, aText.patterns...) {
 			continue
 		}
-		for _, p := range mine.patterns {
-			if slices.ContainsFunc(theirs[i].patterns, func(q string) bool { return overlapInPart(p, q) }) {
+		for _, p := range aText.patterns {
+			if slices.ContainsFunc(bTexts[i].patterns, func(q string) bool { return overlapInPart(p, q) }) {
 				return a, false, false
 			}
 		}
 	}
-	both, some = convert.Both(a, b)
-	return both, some, true
+	both, overlap = convert.Both(a, b)
+	return both, overlap, true
 }
 
 // overlapInPart reports whether two patterns may have texts in common although neither includes the other.
@@ -157,8 +164,8 @@ func overlapInPart(p, q string) bool {
 		!includes([]string{p}, q) && !includes([]string{q}, p)
 }
 
-// finalPaths moves the patterns that do not end with * to exact_path, because path would also match all that is below them.
-func finalPaths(r configs.Route) configs.Route {
+// withExactPaths moves the patterns that do not end with * to exact_path, because path would also match all that is below them.
+func withExactPaths(r configs.Route) configs.Route {
 	if r.StripPath {
 		return r
 	}

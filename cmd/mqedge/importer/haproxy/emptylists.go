@@ -9,23 +9,28 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// An empty file of addresses is probably filled by another program, so the import refers to it wherever it can.
+// The import usually copies the addresses of "src -f FILE" into the configuration. But an empty file is probably filled later by another
+// program, so the import writes the file's path instead wherever it can.
 
-// keepEmptyBlocklists refers to the empty files whose addresses would be refused, and returns their names. The first becomes deny_file, and
-// the others are left for [ruleReader.withBlocklists].
+// keepEmptyBlocklists finds the empty files that act as blocklists, and returns their names. The first becomes deny_file, and the others
+// are left for [ruleReader.withBlocklists].
 func (r *ruleReader) keepEmptyBlocklists(lists ruleLists) (kept []string) {
 	for _, each := range slices.Concat(lists...) {
 		for _, f := range each.files() {
 			if !f.empty || slices.Contains(kept, f.name) {
 				continue
 			}
-			served, exempt := lists.served(situation{}).surely, lists.served(situation{listedIn: f.name}).surely
-			if blocks := exempt.Without(served).Empty() && !same(exempt, served) && !exempt.Most(); !blocks {
+			// Evaluate the rules for all addresses twice: with the file empty, and as if it listed everybody.
+			var ordinaryClient assumptions
+			servedNow, servedIfListed := lists.served(ordinaryClient).definitely, lists.served(assumptions{listedIn: f.name}).definitely
+			listingOnlyRefuses := servedIfListed.Without(servedNow).Empty() && !sameAddresses(servedIfListed, servedNow)
+			halfStayServed := servedIfListed.Most()
+			if isBlocklist := listingOnlyRefuses && !halfStayServed; !isBlocklist {
 				continue
 			}
-			if !exempt.Empty() {
-				r.importer.note(f.from, "HAProxy serves %s even if they are added to %s, but mqedge would refuse them: keep these "+
-					"addresses out of the file", exempt, convert.Quote(f.name))
+			if !servedIfListed.Empty() {
+				r.importer.note(f.line, "HAProxy serves %s even if they are added to %s, but mqedge would refuse them: keep these "+
+					"addresses out of the file", servedIfListed, convert.Quote(f.name))
 			}
 			if path := r.importer.File(f.name); kept == nil {
 				r.listener.DenyFile = path
@@ -48,35 +53,43 @@ func (r *ruleReader) withBlocklists(routes []configs.Route) (all []configs.Route
 	return append(all, routes...)
 }
 
-// allowsSourceFiles reports whether routes can refer to empty files. A route cannot require an address to be both in a file and in another
-// list, so the rules must not need that.
+// allowsSourceFiles reports whether routes can name empty files in source_file. A route ORs source and source_file, so the result is false
+// if a route might need to AND two address tests, such as a frontend's and a backend's.
 func (r *ruleReader) allowsSourceFiles() bool {
 	f := r.frontend
 	testsAddresses := func(b *section) bool { return b != f && b.testsAddresses() }
-	if r.shared || r.routed && slices.ContainsFunc(r.importer.reachable(f), testsAddresses) {
+	if r.sharedWithGRPC { // Two ruleReaders write this listener's routes.
 		return false
 	}
-	own := *r
-	own.section, own.hostChanged = f, r.hostChangedInFrontend
-	rules, tests, narrows := slices.Concat(r.refusals...), 0, false
-	for _, l := range f.own("use_backend") {
-		rules = append(rules, rule{line: l, condition: own.condition(l, l.from(2))})
+	if r.backendRulesInRoutes && slices.ContainsFunc(r.importer.usableBackends(f), testsAddresses) {
+		return false
+	}
+	reader := *r // A copy that parses conditions as the frontend's use_backend lines see them.
+	reader.section, reader.hostChanged = f, r.hostChangedInFrontend
+	rules, addressTests, needsAnd := slices.Concat(r.routeRules...), 0, false
+	for _, l := range f.ownLines("use_backend") {
+		rules = append(rules, rule{line: l, condition: reader.parseCondition(l, l.from(2))})
 		if mapUse.MatchString(l.arg(1)) { // It may be a map of addresses.
-			tests++
+			addressTests++
 		}
 	}
 	for _, each := range rules {
 		for _, term := range each.condition.terms {
-			n := slicesx.Count(term, func(l literal) bool { return slices.ContainsFunc(l.tests, test.ofAddresses) })
-			negates := each.condition.unless || slices.ContainsFunc(term, func(l literal) bool { return l.not })
-			tests += n
-			narrows = narrows || n > 1 || n == 1 && (negates || each.accept || each.rewrites)
+			n := slicesx.Count(term, func(l literal) bool { return slices.ContainsFunc(l.tests, aclTest.dependsOnAddress) })
+			negates := each.condition.unless || slices.ContainsFunc(term, func(l literal) bool { return l.negated })
+			addressTests += n
+			// Clients that match a negated test, an accept or a path rewrite go on to later routes, which must then include this test.
+			matchContinues := negates || each.accept || each.rewrites
+			needsAnd = needsAnd || n > 1 || n == 1 && matchContinues
 		}
 	}
-	return tests == 1 || !narrows
+	return addressTests == 1 || !needsAnd // An AND takes two tests.
 }
 
-func (t test) ofAddresses() bool { return t.files != nil || !t.from.Empty() && !t.from.Not().Empty() }
+// dependsOnAddress reports whether a test names a file of addresses, or is true for some addresses but not all.
+func (t aclTest) dependsOnAddress() bool {
+	return t.files != nil || !t.addresses.Empty() && !t.addresses.Not().Empty()
+}
 
 // testsAddresses reports whether a section may have a rule about the client's address.
 func (s *section) testsAddresses() bool {
@@ -85,7 +98,7 @@ func (s *section) testsAddresses() bool {
 
 // withSourceFiles returns the condition with a test of source_file for each empty file, if routes can have that.
 func (r *ruleReader) withSourceFiles(c condition) condition {
-	if !r.sourceFiles || !c.routable(r.listener) {
+	if !r.useSourceFiles || !c.routable(r.listener) {
 		return c
 	}
 	changed := condition{unless: c.unless}
@@ -99,11 +112,13 @@ func (r *ruleReader) withSourceFiles(c condition) condition {
 	return changed
 }
 
-func (r *ruleReader) separateEmptyFiles(tests []test) (all []test) {
+func (r *ruleReader) separateEmptyFiles(tests []aclTest) (all []aclTest) {
 	for _, t := range tests {
 		for _, f := range t.files {
 			if f.empty {
-				all = append(all, test{unknown: "src -f " + f.name, text: textTest{key: "source", files: []string{r.importer.File(f.name)}}})
+				// The file's future addresses are unknown, so this counts as a non-address test.
+				sourceFile := textTest{key: "source", files: []string{r.importer.File(f.name)}}
+				all = append(all, aclTest{nonAddressExpr: "src -f " + f.name, text: sourceFile})
 			}
 		}
 		t.files = slicesx.Filter(t.files, func(f addressFile) bool { return !f.empty })

@@ -14,155 +14,161 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// test is one test of an ACL: about addresses, about the number of connections from an address, or about something that mqedge cannot
-// evaluate.
-type test struct {
-	from convert.Addresses // clients for whom it is true; with a limit, from that number on
+// aclTest is one test of an ACL. It is an address test, such as "src 10.0.0.0/8", a connection limit, such as "src_conn_cur ge 10", or a
+// non-address test, such as "path /mqtt". A test of src that the importer cannot evaluate, such as one with an unreadable file, also counts
+// as a non-address test. The zero value is an address test that is false for everybody.
+type aclTest struct {
+	addresses convert.Addresses // The clients for whom the test is true, or whose connections count towards connLimit.
+	files     []addressFile     // The files from which some of the addresses were read.
 
-	files []addressFile // that some of them come from
+	connLimit      int  // If not 0, the test is true from this number of connections on.
+	trueBelowLimit bool // The test is true below connLimit instead.
 
-	limit int
-	below bool // it is true below the limit instead
+	nonAddressExpr string // The text of a non-address test, or "".
+	usuallyTrue    bool   // Nearly all clients pass the non-address test.
+	aboutRequest   bool   // The test is about the content of an HTTP request.
 
-	unknown string // its subject, if mqedge cannot evaluate it
-	usual   bool   // the result of an unknown test for nearly all clients
-	request bool   // it is about the content of an HTTP request
-
-	text textTest // if it is also a condition of routes
+	text textTest // The test as a condition of routes, if they can express it.
 }
 
-// situation is what is assumed about a connection, apart from its address.
-type situation struct {
-	connections int             // from this address
-	open        map[string]bool // unknown tests that may be true or false; others have their usual result
-	asked       []string        // tests about the request that are true
+// assumptions supply what ACLs can test besides the client's address. With these fixed, a rule reduces to a set of addresses, which allow
+// and deny can express. The zero value describes an ordinary client without other connections.
+type assumptions struct {
+	connections int             // The number of connections from the client's address.
+	undecided   map[string]bool // Non-address tests that may be true or false. The others have their usual result.
+	assumedTrue []string        // Tests about the request that are true.
 	listedIn    string          // The client is assumed to be in this file of addresses.
 }
 
-func (t test) holds(s situation) answer {
+// trueFor returns the client addresses for which the test is definitely true, and those for which it is possibly true.
+func (t aclTest) trueFor(assume assumptions) addressBounds {
 	switch {
-	case t.limit > 0 && t.below:
-		return exactly(when(s.connections < t.limit).Or(t.from.Not()))
-	case t.limit > 0:
-		return exactly(when(s.connections >= t.limit).And(t.from))
-	case slices.ContainsFunc(t.files, func(f addressFile) bool { return f.name == s.listedIn }):
+	case t.connLimit > 0 && t.trueBelowLimit:
+		return exactly(everyoneIf(assume.connections < t.connLimit).Or(t.addresses.Not()))
+	case t.connLimit > 0:
+		return exactly(everyoneIf(assume.connections >= t.connLimit).And(t.addresses))
+	case slices.ContainsFunc(t.files, func(f addressFile) bool { return f.name == assume.listedIn }):
 		return exactly(convert.Everyone())
-	case t.unknown == "":
-		return exactly(t.from)
-	case s.open[t.unknown]:
-		return answer{perhaps: convert.Everyone()}
+	case t.nonAddressExpr == "":
+		return exactly(t.addresses)
+	case assume.undecided[t.nonAddressExpr]:
+		return addressBounds{possibly: convert.Everyone()}
 	}
-	return exactly(when(t.usual || slices.Contains(s.asked, t.unknown)))
+	return exactly(everyoneIf(t.usuallyTrue || slices.Contains(assume.assumedTrue, t.nonAddressExpr)))
 }
 
-func when(holds bool) convert.Addresses {
+func everyoneIf(holds bool) convert.Addresses {
 	if holds {
 		return convert.Everyone()
 	}
 	return convert.Addresses{}
 }
 
-func known(holds bool) []test { return []test{{from: when(holds)}} }
+func constantTest(holds bool) []aclTest { return []aclTest{{addresses: everyoneIf(holds)}} }
 
-func unknown(words []string) test { return test{unknown: strings.Join(words, " ")} }
+func nonAddressTest(words []string) aclTest { return aclTest{nonAddressExpr: strings.Join(words, " ")} }
 
-// test parses the words of a test: subject, flags, and values, any of which may match. The protocol of the listener decides some tests,
-// since only MQTT passes a listener for MQTT.
-func (r *ruleReader) test(l *line, words []string) []test {
+// parseTest parses the words of an ACL: a sample (what to read, such as src or path), flags and values. The returned tests are ORed. Some
+// are constant for the listener: for example, all clients of an mqtt listener pass mqtt_is_valid.
+func (r *ruleReader) parseTest(l *line, words []string) []aclTest {
 	if len(words) == 0 {
-		return []test{{unknown: "{ }"}}
+		return []aclTest{{nonAddressExpr: "{ }"}}
 	}
 	written := words
 	words = joinSample(words)
-	t, text, listener := unknown(words), strings.ToLower(strings.Join(words, " ")), r.listener
+	t, text, listener := nonAddressTest(words), strings.ToLower(strings.Join(words, " ")), r.listener
 	name, _, _ := strings.Cut(strings.ToLower(words[0]), "(")
-	if r.lacksSample(l, words[0], len(words) > 1) {
-		return []test{{text: textTest{key: hashKey(words[0])}}} // The key lets [ruleReader.condition] recognise a server name.
+	if hasValues := len(words) > 1; r.sampleIsAlwaysEmpty(l, words[0], hasValues) {
+		return []aclTest{{text: textTest{key: configKeyOf(words[0])}}} // False for everybody. parseCondition still looks for the key sni.
 	}
 	t.text = r.parseTextTest(words)
-	t.text.spaceInSample = changedBySpace(written, t.text.key)
+	t.text.spaceInSample = misreadAfterSpace(written, t.text.key) // As in "path, lower".
 	r.importer.noteValues(l, t.text)
 	if t.text.matchesNobody() {
-		return []test{{text: t.text}}
+		return []aclTest{{text: t.text}} // False for everybody.
 	}
-	mqtt, required := listener.Protocol == "mqtt", listener.TLS != nil && listener.TLS.ClientAuth == "require"
+	mqtt, requiresClientCert := listener.Protocol == "mqtt", listener.TLS != nil && listener.TLS.ClientAuth == "require"
 	values := words[1:]
+	excludesGRPC := r.sharedWithGRPC && r.traffic == httpTraffic // Another ruleReader handles the frontend's gRPC calls.
 	switch {
-	case name == "src" && !r.changed:
-		return r.sources(l, values)
+	case name == "src" && !r.afterUnsupportedSetSrc:
+		return r.parseSources(l, values)
 	case strings.HasSuffix(name, "_conn_cur"):
-		return []test{r.limit(l, name, values, t)}
+		return []aclTest{r.parseConnLimit(l, name, values, t)}
 	case name == "always_true" || name == "always_false":
-		return known(name == "always_true")
+		return constantTest(name == "always_true")
 	case isMQTT(text):
 		if mqtt {
-			return known(true)
+			return constantTest(true)
 		}
-		t.usual = true
+		t.usuallyTrue = true
 	case name == "req.len" || name == "req_len":
-		const minConnect = 14 // bytes
-		holds, limit := compare(minConnect, values)
-		if mqtt && limit < minConnect {
-			return known(holds)
+		const minConnectBytes = 14
+		holds, limit := compare(minConnectBytes, values)
+		if everyConnectIsLonger := limit < minConnectBytes; mqtt && everyConnectIsLonger {
+			return constantTest(holds)
 		}
-		t.usual = holds
+		t.usuallyTrue = holds
 	case strings.HasPrefix(name, "req.ssl_hello") || strings.HasPrefix(name, "req_ssl_hello"):
 		if mqtt || listener.TLS != nil {
-			return known(false)
+			return constantTest(false)
 		}
-		t.usual = true
+		t.usuallyTrue = true
 	case name == "ssl_fc" && (len(values) == 0 || slices.Equal(values, []string{"1"})):
-		return known(listener.TLS != nil)
+		return constantTest(listener.TLS != nil)
 	case name == "ssl_fc" && slices.Equal(values, []string{"0"}):
-		return known(listener.TLS == nil)
+		return constantTest(listener.TLS == nil)
 	case (name == "ssl_c_used" || name == "ssl_fc_has_crt") && len(values) == 0, name == "ssl_c_verify" && slices.Equal(values, []string{"0"}):
-		if required {
-			return known(true)
+		if requiresClientCert {
+			return constantTest(true)
 		}
 	case name == "dst_port":
-		if holds, ok := ofAll(listener, values); ok {
-			return known(holds)
+		if matches, sameForAll := matchesListenerPorts(listener, values); sameForAll {
+			return constantTest(matches)
 		}
-	case listener.Protocol == "mqtt_ws" && ofEveryWebSocket.MatchString(text), listener.Protocol == "grpc" && ofEveryCall.MatchString(text):
-		return known(true)
-	case listener.Protocol == "grpc" && ofNoCall.MatchString(text), r.shared && r.calls == requests && ofOnlyCalls.MatchString(text):
-		return known(false)
-	case isRequest(name, text):
+	case listener.Protocol == "mqtt_ws" && webSocketTest.MatchString(text),
+		listener.Protocol == "grpc" && grpcCallTest.MatchString(text):
+		return constantTest(true)
+	case listener.Protocol == "grpc" && upgradeHeaderTest.MatchString(text), excludesGRPC && grpcContentTypeTest.MatchString(text):
+		return constantTest(false)
+	case isPublicRequestTest(name, text):
 		if mqtt && !r.section.http() {
-			return known(false)
+			return constantTest(false)
 		}
-		t.request = true
-	case !isShare(text):
-		t.usual = usually(name, values)
+		t.aboutRequest = true
+	case !isRandOrHashTest(text):
+		t.usuallyTrue = usualResult(name, values)
 	}
-	return []test{t}
+	return []aclTest{t}
 }
 
 // These tests are true of all requests that a listener for MQTT over WebSocket or for gRPC serves.
 var (
-	ofEveryWebSocket = regexp.MustCompile(`^(method get|(req\.)?hdr(_beg|_sub)?\((upgrade|connection|sec-websocket-(key|version|protocol))\)( -i| -m (str|beg|sub))* (websocket|upgrade|mqtt|-m found))$`)
-	ofEveryCall      = regexp.MustCompile(`^(method post|(req\.)?hdr(_beg|_sub)?\(content-type\)( -i| -m (beg|sub))* application/grpc)$`)
+	webSocketTest = regexp.MustCompile(`^(method get|(req\.)?hdr(_beg|_sub)?\((upgrade|connection|sec-websocket-(key|version|protocol))\)` +
+		`( -i| -m (str|beg|sub))* (websocket|upgrade|mqtt|-m found))$`)
+	grpcCallTest = regexp.MustCompile(`^(method post|(req\.)?hdr(_beg|_sub)?\(content-type\)( -i| -m (beg|sub))* application/grpc)$`)
 )
 
 // These tests tell calls from the other requests at an address that has both. HTTP/2 forbids the headers of an upgrade.
 var (
-	ofNoCall    = regexp.MustCompile(`^(req\.)?hdr(_beg|_sub)?\((upgrade|connection)\)( -i| -m (str|beg|sub))* (websocket|upgrade|-m found)$`)
-	ofOnlyCalls = regexp.MustCompile(`^(req\.)?hdr(_beg|_sub)?\(content-type\)( -i| -m (beg|sub))* application/grpc$`)
+	upgradeHeaderTest = regexp.MustCompile(
+		`^(req\.)?hdr(_beg|_sub)?\((upgrade|connection)\)( -i| -m (str|beg|sub))* (websocket|upgrade|-m found)$`)
+	grpcContentTypeTest = regexp.MustCompile(`^(req\.)?hdr(_beg|_sub)?\(content-type\)( -i| -m (beg|sub))* application/grpc$`)
 )
 
-// countsServers reports whether a test is about the state of servers, and not about the client.
-func countsServers(text string) bool {
+// isServerStateTest reports whether a test is about the state of servers, and not about the client.
+func isServerStateTest(text string) bool {
 	return slices.ContainsFunc([]string{"nbsrv", "srv_", "connslots", "be_conn", "queue", "avg_queue"}, func(start string) bool { return strings.HasPrefix(text, start) })
 }
 
-// isShare reports whether a test selects a part of the clients, by chance or by a hash.
-func isShare(text string) bool {
+// isRandOrHashTest reports whether a test selects a part of the clients, by chance or by a hash.
+func isRandOrHashTest(text string) bool {
 	return strings.HasPrefix(text, "rand") || strings.Contains(text, ",mod(")
 }
 
-// usually returns the result of a comparison with a number for nearly all clients: counters about a client's behaviour are 0, and there are
-// servers.
-func usually(name string, values []string) bool {
+// usualResult guesses the result of a numeric comparison for an ordinary client. It assumes that counters of a client's behaviour are 0,
+// and that counts of servers and free slots are unlimited.
+func usualResult(name string, values []string) bool {
 	count := 0
 	if strings.Contains(name, "srv") || strings.HasPrefix(name, "connslots") || strings.HasPrefix(name, "be_conn_free") {
 		count = math.MaxInt
@@ -173,7 +179,7 @@ func usually(name string, values []string) bool {
 
 // compare compares a number with a limit, which may follow an operator. An invalid comparison is false.
 func compare(n int, values []string) (holds bool, limit int) {
-	op, text := "eq", at(values, 0)
+	op, text := "eq", wordAt(values, 0)
 	if len(values) == 2 {
 		op, text = values[0], values[1]
 	}
@@ -191,8 +197,9 @@ func isMQTT(text string) bool {
 		payload && (strings.HasSuffix(text, "(0,1) -m bin 10") || strings.Contains(text, "4d515454") || strings.HasSuffix(text, "-m str mqtt"))
 }
 
-// isRequest reports whether a test is about a public part of HTTP requests, and not about a secret such as a password.
-func isRequest(name, text string) bool {
+// isPublicRequestTest reports whether a test reads a part of HTTP requests that is no secret. The import may assume that clients pass such
+// a test, but not a password check.
+func isPublicRequestTest(name, text string) bool {
 	about := []string{"path", "base", "url", "method", "meth_", "req.proto_http", "req_proto_http"}
 	if strings.Contains(name, "hdr") {
 		_, name, _ = strings.Cut(text, "(")
@@ -201,50 +208,50 @@ func isRequest(name, text string) bool {
 	return name == "http" || slices.ContainsFunc(about, func(start string) bool { return strings.HasPrefix(name, start) })
 }
 
-// ofAll reports whether all ports of a listener are among the values, or none; otherwise ok is false.
-func ofAll(l *configs.Listener, values []string) (holds, ok bool) {
+// matchesListenerPorts evaluates a dst_port test for the listener's ports. The result is valid only if sameForAll is true.
+func matchesListenerPorts(l *configs.Listener, values []string) (matches, sameForAll bool) {
 	ports := convert.Ports(l.Bind)
-	in := slicesx.Count(ports, func(port int) bool { return slices.Contains(values, strconv.Itoa(port)) })
-	plain := !slices.ContainsFunc(values, func(v string) bool { _, ok := convert.Number(v); return !ok && v != "eq" })
-	return in > 0, plain && (in == 0 || in == len(ports))
+	listed := slicesx.Count(ports, func(port int) bool { return slices.Contains(values, strconv.Itoa(port)) })
+	onlyNumbers := !slices.ContainsFunc(values, func(v string) bool { _, ok := convert.Number(v); return !ok && v != "eq" })
+	return listed > 0, onlyNumbers && (listed == 0 || listed == len(ports))
 }
 
-// sources parses the values of src, some of which may be in files.
-func (r *ruleReader) sources(l *line, values []string) []test {
-	var known []netip.Prefix
+// parseSources parses the values of src, some of which may be in files.
+func (r *ruleReader) parseSources(l *line, values []string) []aclTest {
+	var prefixes []netip.Prefix
 	var files []addressFile
-	var tests []test
-	open := func(what string) { tests = append(tests, test{unknown: "src " + what}) }
+	var tests []aclTest
+	addUnresolved := func(what string) { tests = append(tests, aclTest{nonAddressExpr: "src " + what}) }
 	for i := 0; i < len(values); i++ {
 		switch flag := values[i]; flag {
 		case "-f":
 			i++
-			from, err := r.addressesIn(at(values, i))
-			known = append(known, from...)
+			from, err := r.addressesIn(wordAt(values, i))
+			prefixes = append(prefixes, from...)
 			if err == nil {
-				files = append(files, addressFile{l, at(values, i), len(from) == 0})
+				files = append(files, addressFile{l, wordAt(values, i), len(from) == 0})
 			} else {
 				if l != nil {
 					r.importer.note(l, "%v: run the import on a host that has this file, so that its addresses are imported", err)
 				}
-				open("-f " + at(values, i))
+				addUnresolved("-f " + wordAt(values, i))
 			}
 		case "-m":
-			if i++; at(values, i) != "ip" {
-				return []test{unknown(append([]string{"src"}, values...))}
+			if i++; wordAt(values, i) != "ip" {
+				return []aclTest{nonAddressTest(append([]string{"src"}, values...))}
 			}
 		case "-u":
 			i++
 		case "-i", "-n", "-M", "--":
 		default:
-			if p, ok := network(flag); ok {
-				known = append(known, p...)
+			if p, ok := parseNetwork(flag); ok {
+				prefixes = append(prefixes, p...)
 			} else {
-				open(flag)
+				addUnresolved(flag)
 			}
 		}
 	}
-	return append(tests, test{from: convert.From(known...), files: files})
+	return append(tests, aclTest{addresses: convert.From(prefixes...), files: files})
 }
 
 // addressesIn reads a file with one address per line.
@@ -258,7 +265,7 @@ func (r *ruleReader) addressesIn(name string) ([]netip.Prefix, error) {
 		if text = strings.TrimSpace(text); text == "" || text[0] == '#' {
 			continue
 		}
-		p, ok := network(strings.Fields(text)[0]) // in a map, a value follows
+		p, ok := parseNetwork(strings.Fields(text)[0]) // in a map, a value follows
 		if !ok {
 			return all, fmt.Errorf("%s: %s is not an address", name, convert.Quote(text))
 		}
@@ -267,9 +274,9 @@ func (r *ruleReader) addressesIn(name string) ([]netip.Prefix, error) {
 	return all, nil
 }
 
-// network parses an address or a range, also with a mask such as 255.0.0.0. HAProxy compares IPv4 addresses with IPv6 ranges as if they
-// began with ::ffff:.
-func network(text string) ([]netip.Prefix, bool) {
+// parseNetwork parses an address or a range, also with a mask such as 255.0.0.0. HAProxy compares IPv4 addresses with IPv6 ranges as if
+// they began with ::ffff:.
+func parseNetwork(text string) ([]netip.Prefix, bool) {
 	if address, mask, ok := strings.Cut(text, "/"); ok && strings.Contains(mask, ".") {
 		m, err := netip.ParseAddr(mask)
 		if err != nil || !m.Is4() {
@@ -296,7 +303,7 @@ func network(text string) ([]netip.Prefix, bool) {
 	return []netip.Prefix{p}, true
 }
 
-func at(words []string, i int) string {
+func wordAt(words []string, i int) string {
 	if i < len(words) {
 		return words[i]
 	}

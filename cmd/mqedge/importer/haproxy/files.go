@@ -55,8 +55,8 @@ func (im *importer) checkDefaultPath(files []string) {
 	if !slices.ContainsFunc(files, elsewhere) {
 		return
 	}
-	for _, l := range im.global.own("default-path", "config") {
-		l.risk("the importer resolves all relative paths from the directory of the first file, so it may read other lists and " +
+	for _, l := range im.global.ownLines("default-path", "config") {
+		l.addRisk("the importer resolves all relative paths from the directory of the first file, so it may read other lists and " +
 			"certificates than HAProxy: write absolute paths, and remove this line")
 	}
 }

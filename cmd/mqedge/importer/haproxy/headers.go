@@ -9,16 +9,18 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// headerRule translates set-header, add-header and del-header. The rules in before are those that precede it.
-func (r *ruleReader) headerRule(before ruleList, l *line, args []string, c condition) {
-	im, name := r.importer, at(args, 0)
-	applies := c.undecided()
-	if applies.perhaps.Empty() {
+// headerRule translates set-header, add-header and del-header. The import does not translate their conditions, so a header that HAProxy
+// sets for only some requests is removed.
+func (r *ruleReader) headerRule(earlier ruleList, l *line, args []string, c condition) {
+	im, name := r.importer, wordAt(args, 0)
+	applies := c.boundsByAddress() // The client addresses for which the condition is definitely or possibly true.
+	if neverApplies := applies.possibly.Empty(); neverApplies {
 		return
 	}
-	always := applies.surely.Not().Empty() && !slices.ContainsFunc(c.tests(), func(t test) bool { return t.limit > 0 })
+	trueForEveryone := applies.definitely.Not().Empty()
+	always := trueForEveryone && !slices.ContainsFunc(c.tests(), func(t aclTest) bool { return t.connLimit > 0 })
 	removes := l.arg(1) == "del-header"
-	value, translated := headerValue(at(args, 1))
+	value, translated := headerValue(wordAt(args, 1))
 	switch {
 	case removes && len(args) > 1 && !slices.Equal(args[1:], []string{"-m", "str"}):
 		im.noteLooser(l, "mqedge can remove headers only by their full name, so clients can still send these headers to the endpoints")
@@ -31,9 +33,9 @@ func (r *ruleReader) headerRule(before ruleList, l *line, args []string, c condi
 	case !translated:
 		r.setHeader(l, name, "")
 		im.noteLooser(l, "mqedge has no variable for %s, so endpoints do not get the header %s, which they may use for access control",
-			convert.Quote(at(args, 1)), convert.Quote(name))
+			convert.Quote(wordAt(args, 1)), convert.Quote(name))
 	case always && r.sentAnyway(name, value):
-	case !always || slices.ContainsFunc(before, func(b rule) bool { return b.accept }):
+	case !always || slices.ContainsFunc(earlier, func(b rule) bool { return b.accept }): // An earlier allow skips this rule.
 		r.setHeader(l, name, "")
 		im.noteLooser(l, "HAProxy sets %s only for some requests, but mqedge removes it from all of them, and endpoints may use it for "+
 			"access control", convert.Quote(name))
@@ -42,7 +44,7 @@ func (r *ruleReader) headerRule(before ruleList, l *line, args []string, c condi
 	}
 }
 
-// setHeader records a header for the requests that pass the rules being read, and reports whether that is possible.
+// setHeader records a request header, and reports whether mqedge can set it. An empty value removes the header.
 func (r *ruleReader) setHeader(l *line, name, value string) bool {
 	im := r.importer
 	if r.listener.Protocol == "tcp" || r.listener.Protocol == "mqtt" {
@@ -82,9 +84,9 @@ func (r *ruleReader) sentAnyway(name, value string) bool {
 	return false
 }
 
-// passesExtensions reports whether some requests leave the section with the header in which a WebSocket client offers compression.
+// passesExtensions reports whether some requests leave the section with Sec-WebSocket-Extensions, which offers compression.
 func (s *section) passesExtensions() bool {
-	for _, l := range s.under("http-request") {
+	for _, l := range s.allLines("http-request") {
 		if l.arg(1) == "allow" { // These requests skip the later rules.
 			return true
 		}
@@ -109,9 +111,9 @@ func headerValue(format string) (value string, ok bool) {
 	return value, !strings.Contains(format, "$") && !strings.Contains(value, "%") && configs.CheckRequestHeader("X-Any", value) == nil
 }
 
-// forwardFor translates the header that option forwardfor adds, if mqedge does not send it anyway.
-func (r *ruleReader) forwardFor(s *section) {
-	if !s.http() || !s.on("forwardfor") {
+// importForwardFor translates the header that option forwardfor adds, if mqedge does not send it anyway.
+func (r *ruleReader) importForwardFor(s *section) {
+	if !s.http() || !s.hasOption("forwardfor") {
 		return
 	}
 	l, name := s.last("option", "forwardfor"), "X-Forwarded-For"

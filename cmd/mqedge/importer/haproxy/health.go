@@ -11,12 +11,12 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// judged has the check settings of a server. mqedge has one set for an upstream.
-type judged struct {
-	check      bool
-	inter      time.Duration
-	rise, fall int
-	leaves     bool
+// checkSettings are the health check settings of a server. mqedge has only one set for a whole upstream.
+type checkSettings struct {
+	check            bool
+	inter            time.Duration
+	rise, fall       int
+	shutdownSessions bool // From "on-marked-down shutdown-sessions".
 }
 
 // health imports the checks of a backend's servers, and how failed connections count.
@@ -24,40 +24,42 @@ func (im *importer) health(b *section, servers []server, l *configs.Listener, u 
 	if len(servers) == 0 {
 		return
 	}
-	of := func(s server) judged {
+	settingsOf := func(s server) checkSettings {
 		if !s.check {
-			return judged{}
+			return checkSettings{}
 		}
-		return judged{true, s.inter, s.rise, s.fall, s.leaves && l.Protocol != "grpc"}
+		return checkSettings{
+			check: true, inter: s.inter, rise: s.rise, fall: s.fall, shutdownSessions: s.shutdownSessions && l.Protocol != "grpc",
+		}
 	}
-	most := mostly(servers, of)
-	if !most.check { // a single checked server represents all
+	common := mostCommon(servers, settingsOf)
+	if !common.check { // If most servers have no check, use the first server that has one.
 		for _, s := range servers {
-			if s.check && !most.check {
-				most = of(s)
+			if s.check && !common.check {
+				common = settingsOf(s)
 			}
 		}
 	}
 	for _, s := range servers {
-		if of(s) != most {
-			im.note(s.from, "its health check differs from that of the other servers, and mqedge uses one check for the whole upstream")
+		if settingsOf(s) != common {
+			im.note(s.line, "its health check differs from that of the other servers, and mqedge uses one check for the whole upstream")
 		}
 		if s.observe {
-			u.Health.Passive.MaxFails = s.errors
+			u.Health.Passive.MaxFails = s.errorLimit
 		}
 	}
-	if !most.check {
+	if !common.check {
 		return
 	}
 	a := &u.Health.Active
-	a.Interval, a.Rise, a.Fall = max(most.inter, 100*time.Millisecond), max(most.rise, 1), max(most.fall, 1)
+	a.Interval, a.Rise, a.Fall = max(common.inter, 100*time.Millisecond), max(common.rise, 1), max(common.fall, 1)
 	a.Port = checkPorts(servers, u)
 	a.Timeout = min(a.Interval, configs.DefaultUpstream().Health.Active.Timeout)
 	if t, line := im.timeout(b, "check"); line != nil {
 		a.Timeout = min(max(t, 100*time.Millisecond), a.Interval)
 	}
 	im.checkType(b, l, a, checksOtherPort(b, servers))
-	if most.leaves {
+	if common.shutdownSessions {
 		u.Health.OnDown = "close"
 	}
 	if a.Port > math.MaxUint16 {
@@ -65,13 +67,13 @@ func (im *importer) health(b *section, servers []server, l *configs.Listener, u 
 	}
 }
 
-// checkPorts returns the port at which all servers are checked. If they differ in it, it returns 0 and gives the endpoints their own.
+// checkPorts returns the check port that all checked servers share. If they differ, it sets each endpoint's CheckPort and returns 0.
 func checkPorts(servers []server, u *configs.Upstream) int {
 	first := servers[slices.IndexFunc(servers, func(s server) bool { return s.check })].checkPort
 	if !slices.ContainsFunc(servers, func(s server) bool { return s.check && s.checkPort != first }) {
 		return first
 	}
-	for i := range u.Endpoints { // They are the first of the servers.
+	for i := range u.Endpoints { // u.Endpoints[i] was made from servers[i].
 		u.Endpoints[i].CheckPort = servers[i].checkPort
 	}
 	return 0
@@ -102,15 +104,15 @@ func checksOtherPort(b *section, servers []server) bool {
 	ownCheckPort := func(s server) bool {
 		return s.checkPort != 0 && !strings.HasSuffix(s.endpoint.Address, ":"+strconv.Itoa(s.checkPort))
 	}
-	connects := slices.Concat(b.under("http-check", "connect"), b.under("tcp-check", "connect"))
+	connects := slices.Concat(b.allLines("http-check", "connect"), b.allLines("tcp-check", "connect"))
 	return slices.ContainsFunc(servers, ownCheckPort) || slices.ContainsFunc(connects, func(l *line) bool { return slices.Contains(l.words, "port") })
 }
 
-// checkType reads the type of the check. Another port of a gRPC server need not speak gRPC, so it keeps the original's check.
+// checkType sets the type of the check. gRPC servers get a gRPC check, unless HAProxy checks another port, which need not speak gRPC.
 func (im *importer) checkType(b *section, l *configs.Listener, a *configs.Active, otherPort bool) {
 	a.Type = "tcp"
 	http := b.last("option", "httpchk")
-	rules := append(b.under("tcp-check", "send"), append(b.under("tcp-check", "send-binary"), b.under("tcp-check", "expect")...)...)
+	rules := append(b.allLines("tcp-check", "send"), append(b.allLines("tcp-check", "send-binary"), b.allLines("tcp-check", "expect")...)...)
 	connect := b.last("tcp-check", "connect")
 	switch {
 	case l.Protocol == "grpc" && !otherPort:
@@ -124,7 +126,7 @@ func (im *importer) checkType(b *section, l *configs.Listener, a *configs.Active
 		a.Type = "mqtt"
 		im.Detail(rules[0].place(), "imported as mqedge's own MQTT check, which connects as a client, pings and disconnects")
 	case len(rules) > 0:
-		im.lost(rules[0], "this health check",
+		im.noteLost(rules[0], "this health check",
 			"skipped, because mqedge cannot send or expect custom data in a check: it only tests that it can connect")
 	}
 	if connect != nil && a.Port == 0 && a.Type == "tcp" {
@@ -145,14 +147,14 @@ func (im *importer) httpCheck(b *section, option *line, listener *configs.Listen
 	if option.arg(3) != "" {
 		path = option.arg(3)
 	}
-	for _, l := range b.under("http-check", "send") {
+	for _, l := range b.allLines("http-check", "send") {
 		for i, word := range l.words {
 			if word == "uri" && l.arg(i+1) != "" {
 				path = l.arg(i + 1)
 			}
 		}
 	}
-	for _, l := range b.under("http-check", "connect") {
+	for _, l := range b.allLines("http-check", "connect") {
 		for i, word := range l.words {
 			if n, ok := convert.Number(l.arg(i + 1)); word == "port" && ok && a.Port == 0 {
 				a.Port = n
@@ -161,7 +163,7 @@ func (im *importer) httpCheck(b *section, option *line, listener *configs.Listen
 			}
 		}
 	}
-	for _, l := range b.under("http-check", "expect") {
+	for _, l := range b.allLines("http-check", "expect") {
 		im.note(l, "skipped, because a check of type http accepts any status from 200 to 399, and one of type emqx interprets EMQX's "+
 			"response itself")
 	}
@@ -182,9 +184,9 @@ func (im *importer) httpCheck(b *section, option *line, listener *configs.Listen
 	default:
 		a.Type, a.Path = "http", path
 	}
-	a.Authorization = authorization(append([]*line{option}, b.under("http-check", "send")...))
-	const dashboard = 18083
-	if a.Type == "emqx" && a.Port == dashboard {
+	a.Authorization = authorization(append([]*line{option}, b.allLines("http-check", "send")...))
+	const dashboardPort = 18083
+	if a.Type == "emqx" && a.Port == dashboardPort { // That is the default port for type emqx.
 		a.Port = 0
 	}
 }

@@ -31,77 +31,80 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 	}
 	im := importer{
 		Draft: draft, protocol: o.Protocol, keywords: keywords(), global: &section{kind: "global", head: &line{}},
-		backends: map[string]*section{}, resolvers: map[string]*section{}, reached: map[*section]bool{}, made: map[string]string{},
-		used: map[use]string{}, known: map[*section][]server{}, evidence: map[*section]convert.Stream{}, mqttPath: map[*section]bool{},
-		nameFiles: map[nameFile]textTest{},
+		backends: map[string]*section{}, resolvers: map[string]*section{}, imported: map[*section]bool{}, upstreamByContent: map[string]string{},
+		upstreamByKey: map[upstreamKey]string{}, serverCache: map[*section][]server{}, evidenceCache: map[*section]convert.Stream{},
+		getsMQTTPath: map[*section]bool{}, nameFiles: map[nameFile]textTest{},
 	}
 	im.collect(sections)
 	im.checkDefaultPath(files)
-	im.findPaths(sections)
+	im.findMQTTPathBackends(sections)
 	for _, s := range sections {
 		if s.kind == "frontend" || s.kind == "listen" {
+			// Server is a transaction around one frontend: it drops the listeners if they have a risk that the operator has not accepted.
 			im.Server(func() {
-				im.frontend(s)
+				im.importFrontend(s)
 				if !s.skipped {
-					im.audit(im.scope(s)...)
+					im.reportRisks(im.affectingSections(s)...)
 				}
 			})
-			im.account(s)
+			im.recordOriginal(s)
 		}
 	}
-	im.logs(sections)
-	im.audit(im.global, &section{head: &line{}, lines: macros})
+	im.importLogs(sections)
+	im.reportRisks(im.global, &section{head: &line{}, lines: macros})
 	for _, l := range macros {
-		if l.begins(".if") && !l.conditional {
+		if isOutermostIf := l.begins(".if") && !l.insideIf; isOutermostIf {
 			im.noteStricter(l, "the importer cannot evaluate this condition, so all lines up to .endif are skipped")
 		}
 	}
 	for _, s := range sections {
-		im.remarks(s)
+		im.reportKeywordNotes(s)
 		if s.protectsStatistics() {
 			im.note(s.head, convert.ProtectedPage)
 		}
 	}
-	result := im.Finish(paths[0], "haproxy", "haproxy.cfg:12")
+	const exampleOrigin = "haproxy.cfg:12" // The header of the result explains its comments with this example.
+	result := im.Finish(paths[0], "haproxy", exampleOrigin)
+	// LostBrokers are frontends for MQTT or hooks that were left out. The caller has a more specific error for them.
 	if im.Empty() && result.LostBrokers == nil {
-		return result, nothing(named, sections)
+		return result, nothingImportedError(named, sections)
 	}
 	return result, nil
 }
 
-func nothing(file string, sections []*section) error {
+func nothingImportedError(file string, sections []*section) error {
 	for _, s := range sections {
-		if (s.kind == "frontend" || s.kind == "listen") && !s.http() && len(s.own("bind")) > 0 {
+		if (s.kind == "frontend" || s.kind == "listen") && !s.http() && len(s.ownLines("bind")) > 0 {
 			return fmt.Errorf("%s: %w: no frontend or listen section could be imported", file, convert.ErrNothing)
 		}
 	}
 	return fmt.Errorf("%s: %w: the file has no frontend or listen section that mqedge can replace", file, convert.ErrNothing)
 }
 
-// importer collects the result.
+// importer holds the sections and caches of one import, and the Draft of its result.
 type importer struct {
 	*convert.Draft
-	protocol string
-	keywords table
-	global   *section // The lines of all global sections.
-	globals  []convert.Span
-	specific []bindPort // See [importer.checkWildcards].
-	allIPv4  []bindPort // The binds of 0.0.0.0.
+	protocol          string
+	keywords          keywordTable
+	global            *section // The lines of all global sections.
+	globalSpans       []convert.Span
+	specificBinds     []bindPort // See [importer.checkWildcards].
+	wildcardIPv4Binds []bindPort // The binds of 0.0.0.0.
 
-	backends  map[string]*section // including listen sections
-	resolvers map[string]*section
-	reached   map[*section]bool
-	made      map[string]string // names of upstreams, by their content
-	used      map[use]string    // names of upstreams, by what they are made from
-	nameFiles map[nameFile]textTest
-	known     map[*section][]server
-	evidence  map[*section]convert.Stream // of backends
-	mqttPath  map[*section]bool           // backends for requests with the usual path of MQTT over WebSocket
+	backends          map[string]*section // Includes listen sections.
+	resolvers         map[string]*section
+	imported          map[*section]bool      // The backends and resolvers that an upstream uses.
+	upstreamByContent map[string]string      // Values are upstream names.
+	upstreamByKey     map[upstreamKey]string // Likewise.
+	nameFiles         map[nameFile]textTest
+	serverCache       map[*section][]server
+	evidenceCache     map[*section]convert.Stream // What each backend suggests about its protocol.
+	getsMQTTPath      map[*section]bool           // The backends that get the usual path of MQTT over WebSocket.
 }
 
 func (im *importer) note(l *line, format string, args ...any) { im.Note(l.place(), format, args...) }
 
-func (im *importer) lost(l *line, feature, format string, args ...any) {
+func (im *importer) noteLost(l *line, feature, format string, args ...any) {
 	im.Lost(l.place(), feature, format, args...)
 }
 
@@ -111,13 +114,12 @@ func (im *importer) noteStricter(l *line, format string, args ...any) {
 }
 
 // noteLooser reports that, because of a line, mqedge could serve clients that HAProxy refuses. The frontend that is being imported is then
-// left out, unless the operator accepts the risk. For a risk that does not depend on the frontend, see [line.risk].
+// left out, unless the operator accepts the risk. For a risk that does not depend on the frontend, see [line.addRisk].
 func (im *importer) noteLooser(l *line, format string, args ...any) {
 	im.Looser(l.place(), format, args...)
 }
 
-// differs adds a note that is either looser or stricter.
-func (im *importer) differs(looser bool, l *line, format string, args ...any) {
+func (im *importer) noteLooserOrStricter(looser bool, l *line, format string, args ...any) {
 	if looser {
 		im.noteLooser(l, format, args...)
 	} else {
@@ -138,16 +140,18 @@ func (l *line) place() convert.Place {
 func (im *importer) collect(sections []*section) {
 	for _, s := range sections {
 		im.classify(s)
-		im.findSpecific(s)
+		im.collectBindPorts(s)
 		named := map[string]map[string]*section{"backend": im.backends, "listen": im.backends, "resolvers": im.resolvers}[s.kind]
 		switch {
 		case s.kind == "global":
-			im.globals = append(im.globals, s.span())
-			im.global.lines, im.global.conditional = append(im.global.lines, s.lines...), append(im.global.conditional, s.conditional...)
-			im.global.conditional = append(im.global.conditional, s.head) // It is audited, but not imported.
-		case named == nil || s.head.conditional:
+			im.globalSpans = append(im.globalSpans, s.span())
+			im.global.lines = append(im.global.lines, s.lines...)
+			im.global.linesInsideIf = append(im.global.linesInsideIf, s.linesInsideIf...)
+			// Treat the line "global" itself like a line inside .if: its risks are reported, but it is not imported.
+			im.global.linesInsideIf = append(im.global.linesInsideIf, s.head)
+		case named == nil || s.head.insideIf:
 		case named[s.name] != nil:
-			named[s.name].head.risk("the section at %s has the same name, which HAProxy does not allow, so its rules are not imported",
+			named[s.name].head.addRisk("the section at %s has the same name, which HAProxy does not allow, so its rules are not imported",
 				im.Origin(s.head.at))
 		default:
 			named[s.name] = s
@@ -155,25 +159,25 @@ func (im *importer) collect(sections []*section) {
 	}
 }
 
-// frontend imports the listeners of a frontend or a listen section.
-func (im *importer) frontend(f *section) {
-	if f.disabled() || f.head.conditional {
+// importFrontend imports the listeners of a frontend or a listen section.
+func (im *importer) importFrontend(f *section) {
+	if f.disabled() || f.head.insideIf {
 		f.skipped = true
 		im.note(f.head, "left out, because it is disabled or inside .if")
 		return
 	}
-	if f.statistics() {
+	if f.isStatisticsPage() {
 		f.skipped = true
 		im.note(f.head, "left out, because it is HAProxy's statistics page: mqedge has a dashboard at admin.bind, and metrics at /metrics")
 		return
 	}
-	f.ledTo = map[*section]bool{}
-	binds := im.binds(f)
-	if f.toHTTPS() != nil {
-		binds = im.redirect(f, binds)
+	f.chosenBackends = map[*section]bool{}
+	binds := im.parseBinds(f)
+	if f.httpsRedirectLine() != nil {
+		binds = im.addRedirectListeners(f, binds)
 	}
-	b, why := im.backendOf(f)
-	if len(binds) == 0 && f.toHTTPS() != nil {
+	b, why := im.mainBackend(f)
+	if len(binds) == 0 && f.httpsRedirectLine() != nil {
 		return
 	}
 	if b == nil {
@@ -181,7 +185,7 @@ func (im *importer) frontend(f *section) {
 		im.noteComputed(f)
 		return
 	}
-	calls, why := im.calls(f, b)
+	traffic, why := im.trafficOf(f, b)
 	if why != "" {
 		im.skip(f, "%s", why)
 		return
@@ -196,11 +200,12 @@ func (im *importer) frontend(f *section) {
 		im.noteComputed(f)
 		return
 	}
-	if f.evaluates("dst_port") || b.evaluates("dst_port") || len(ports) > 1 && b.followsPort() {
-		binds = byPort(binds)
+	if f.evaluates("dst_port") || b.evaluates("dst_port") || len(ports) > 1 && b.hasServerWithoutPort() {
+		binds = splitByPort(binds)
 	}
-	for _, kind := range convert.Kinds(binds, sameKind) {
-		im.listener(f, b, kind, calls, cmp.Or(kind[0].like.port, ports[0]))
+	groupedBinds := convert.Kinds(binds, sameSettings)
+	for _, group := range groupedBinds {
+		im.importListener(f, b, group, traffic, cmp.Or(group[0].settings.port, ports[0]))
 	}
 }
 
@@ -208,49 +213,49 @@ func (im *importer) frontend(f *section) {
 func portsOf(binds []bind) []int {
 	var all []int
 	for _, b := range binds {
-		all = append(all, convert.Ports(b.binds)...)
+		all = append(all, convert.Ports(b.addresses)...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-// callKind is the content of an HTTP frontend.
-type callKind int
+// trafficKind is what the clients of a frontend send.
+type trafficKind int
 
 const (
-	streams   callKind = iota // not HTTP, or passed on as bytes
-	anyCalls                  // gRPC
-	hookCalls                 // gRPC of EMQX's hooks
-	websocket
-	requests         // HTTP that is passed on
-	callsAndRequests // gRPC for some backends, and other HTTP for the rest
+	streamTraffic      trafficKind = iota // Not HTTP, or passed on as bytes.
+	grpcTraffic                           // Any gRPC service.
+	hookTraffic                           // The gRPC calls of EMQX's hooks.
+	webSocketTraffic                      // MQTT over WebSocket.
+	httpTraffic                           // HTTP requests that are passed on.
+	grpcAndHTTPTraffic                    // gRPC for some backends, and other HTTP for the rest.
 )
 
-// calls returns the content of a frontend, or why mqedge cannot use it.
-func (im *importer) calls(f, b *section) (kind callKind, why string) {
+// trafficOf returns what the clients of a frontend send, or why mqedge cannot serve them.
+func (im *importer) trafficOf(f, b *section) (kind trafficKind, why string) {
 	switch {
 	case !im.readsHTTP(f):
-		return streams, ""
+		return streamTraffic, ""
 	case im.isWeb(f):
-		return requests, ""
-	case im.sharesWithCalls(f):
-		return callsAndRequests, ""
-	case im.http2(b):
-		return anyCalls, ""
+		return httpTraffic, ""
+	case im.sharesWithGRPC(f):
+		return grpcAndHTTPTraffic, ""
+	case im.isGRPCBackend(b):
+		return grpcTraffic, ""
 	}
-	if protocol, _ := im.stream(f, b, nil).Protocol(); protocol == "mqtt_ws" {
-		return websocket, ""
+	if protocol, _ := im.protocolEvidence(f, b, nil).Protocol(); protocol == "mqtt_ws" {
+		return webSocketTraffic, ""
 	}
-	return streams, "left out, because mqedge cannot rewrite its requests in this way: keep HAProxy for it"
+	return streamTraffic, "left out, because mqedge cannot rewrite its requests in this way: keep HAProxy for it"
 }
 
-// http2 reports whether the servers of a backend get HTTP/2, which gRPC needs. If they are offered HTTP/1.1 too, that is also usual for web
-// sites and brokers, and only a name can tell.
-func (im *importer) http2(b *section) bool {
-	for _, l := range slices.Concat(b.under("server"), b.under("server-template"), b.under("default-server")) {
+// isGRPCBackend guesses that a backend is for gRPC if its servers get only HTTP/2. Offering HTTP/1.1 too is also usual for web sites and
+// brokers, so then the backend's name must suggest gRPC.
+func (im *importer) isGRPCBackend(b *section) bool {
+	for _, l := range slices.Concat(b.allLines("server"), b.allLines("server-template"), b.allLines("default-server")) {
 		_, words := l.parameters()
 		for i, word := range words {
-			offered := strings.Split(at(words, i+1), ",")
+			offered := strings.Split(wordAt(words, i+1), ",")
 			if (word == "proto" || word == "alpn") && slices.Contains(offered, "h2") && (len(offered) == 1 || convert.NamesGRPC(b.name)) {
 				return true
 			}

@@ -10,14 +10,16 @@ import (
 type class int
 
 const (
-	risky     class = iota // It is left out, which may admit more than HAProxy does. Keywords that are not in the table are of this class.
-	harmless               // It is left out, and the same clients are served.
-	automatic              // It is harmless, and its note is only a detail, because mqedge has nothing to set instead.
-	missed                 // It is left out, and the same clients are served, but they or the endpoints can notice the difference.
-	limiting               // It is left out, and fewer clients may be served.
-	setting                // It is translated. Nothing would be opened without it.
-	guard                  // It is translated, and decides who is served or what endpoints get.
+	risky      class = iota // It is left out, which may admit more than HAProxy does. Keywords that are not in the table are of this class.
+	harmless                // It is left out, and the same clients are served.
+	detailOnly              // It is harmless, and its note is only a detail, because mqedge has nothing to set instead.
+	noticeable              // It is left out, and the same clients are served, but they or the endpoints can notice the difference.
+	limiting                // It is left out, and fewer clients may be served.
+	setting                 // It is translated, and losing it would not admit more clients.
+	guard                   // It is translated, and decides who is served or what endpoints get.
 )
+
+func (c class) isImported() bool { return c == setting || c == guard }
 
 // keyword is a row of the table.
 type keyword struct {
@@ -30,8 +32,9 @@ type keyword struct {
 // many is the number of arguments of a keyword that takes any number.
 const many = 1 << 30
 
-// table has the keywords by their scope and name, such as "proxy option tcplog". A name that ends with * stands for all that begin so.
-type table map[string]keyword
+// keywordTable has the keywords by scope and name, such as "proxy option tcplog". A name that ends with * matches every name with that
+// prefix.
+type keywordTable map[string]keyword
 
 // Notes that several rows share.
 const (
@@ -52,29 +55,29 @@ const (
 
 // keywords returns all that the importer knows. The scopes are global, proxy (defaults, frontend, backend and listen) and resolvers for lines,
 // and bind, server and crt-list for parameters.
-func keywords() table {
-	t := table{}
+func keywords() keywordTable {
+	t := keywordTable{}
 	t.addGlobal()
 	t.addProxy()
 	t.addRules()
 	t.addParameters()
 	t.add("resolvers", setting, many, "", "nameserver, timeout resolve")
-	t.add("resolvers", automatic, many, "mqedge retries DNS lookups, and keeps the endpoints if a lookup fails: nothing to set",
+	t.add("resolvers", detailOnly, many, "mqedge retries DNS lookups, and keeps the endpoints if a lookup fails: nothing to set",
 		"resolve_retries, resolve_timeout, resolution_pool_size, timeout retry, hold, accepted_payload_size, parse-resolv-conf")
 	return t
 }
 
 // add adds a row for each name in a list that is separated by commas.
-func (t table) add(scope string, c class, args int, note, names string) {
+func (t keywordTable) add(scope string, c class, args int, note, names string) {
 	for name := range strings.SplitSeq(names, ",") {
 		name = strings.TrimSpace(name)
 		t[scope+" "+name] = keyword{name, c, note, args}
 	}
 }
 
-func (t table) addGlobal() {
+func (t keywordTable) addGlobal() {
 	ignore := func(note, names string) { t.add("global", harmless, many, note, names) }
-	detail := func(note, names string) { t.add("global", automatic, many, note, names) }
+	detail := func(note, names string) { t.add("global", detailOnly, many, note, names) }
 	t.add("global", setting, many, "", "log, log-tag, tune.ssl.maxrecord, tune.ssl.hard-maxrecord")
 	t.add("global", guard, many, "", `ssl-default-bind-ciphers, ssl-default-bind-ciphersuites, ssl-default-bind-curves, ssl-default-bind-sigalgs,
 		ssl-default-bind-client-sigalgs`)
@@ -89,9 +92,9 @@ func (t table) addGlobal() {
 	ignore("the service manager sets the limit of open files (LimitNOFILE or ulimit -n); to limit the connections of a listener, set "+
 		"max_connections", "maxconn, ulimit-n, maxsock, maxpipes, fd-hard-limit")
 	const perListener = " no longer limited, because mqedge's limits apply to each listener: set "
-	t.add("global", missed, many, "the rate of new connections is"+perListener+"connect_rate", "maxconnrate, maxsessrate")
-	t.add("global", missed, many, "the rate of TLS handshakes is"+perListener+"tls.full_handshakes or connect_rate", "maxsslrate")
-	t.add("global", missed, many, "the number of TLS connections is"+perListener+"max_connections", "maxsslconn")
+	t.add("global", noticeable, many, "the rate of new connections is"+perListener+"connect_rate", "maxconnrate, maxsessrate")
+	t.add("global", noticeable, many, "the rate of TLS handshakes is"+perListener+"tls.full_handshakes or connect_rate", "maxsslrate")
+	t.add("global", noticeable, many, "the number of TLS connections is"+perListener+"max_connections", "maxsslconn")
 	ignore(byAdmin, "stats, stats-file")
 	// Every import with a TLS listener ends with convert.TLSLimits, which says that devices with only DHE cannot connect.
 	detail("skipped, because mqedge does not support finite-field Diffie-Hellman (DHE)", "ssl-dh-param-file, tune.ssl.default-dh-param")
@@ -117,9 +120,9 @@ func (t table) addGlobal() {
 		h2-workaround-bogus-websocket-clients, pp2-never-send-local, set-var, set-var-fmt, dns-accept-family, http-err-codes, http-fail-codes`)
 }
 
-func (t table) addProxy() {
+func (t keywordTable) addProxy() {
 	ignore := func(note, names string) { t.add("proxy", harmless, many, note, names) }
-	detail := func(note, names string) { t.add("proxy", automatic, many, note, names) }
+	detail := func(note, names string) { t.add("proxy", detailOnly, many, note, names) }
 	t.add("proxy", setting, 0, "", "enabled, option tcpka, option clitcpka, option srvtcpka, option allbackups, option tcp-check")
 	t.add("proxy", setting, 1, "", `maxconn, backlog, retries, timeout client, timeout server, timeout tunnel, timeout connect, timeout check, clitcpka-idle,
 		srvtcpka-idle, monitor-uri, log-tag, rate-limit sessions, tcp-request inspect-delay`)
@@ -145,14 +148,16 @@ func (t table) addProxy() {
 		"timeout client-fin, timeout server-fin")
 	ignore("skipped, because mqedge repeats unanswered keepalive probes for as long as tcp.user_timeout says",
 		"clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
-	t.add("proxy", missed, many, noCheck, `option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check,
+	t.add("proxy", noticeable, many, noCheck,
+		`option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check,
 		option ldap-check, option external-check, option spop-check, external-check`)
 	ignore(ownErrorPages, "errorfile, errorfiles, errorloc, errorloc302, errorloc303, http-error")
 	ignore("skipped, because mqedge neither compresses nor caches",
 		"compression, filter compression, filter cache, http-request cache-use, http-response cache-store")
-	t.add("proxy", missed, many, "skipped, because mqedge removes a client's Forwarded header and sends X-Forwarded-For instead",
+	t.add("proxy", noticeable, many, "skipped, because mqedge removes a client's Forwarded header and sends X-Forwarded-For instead",
 		"option forwarded")
-	t.add("proxy", missed, many, "mqedge does not add this header to requests", "option originalto, unique-id-header, http-send-name-header")
+	t.add("proxy", noticeable, many, "mqedge does not add this header to requests",
+		"option originalto, unique-id-header, http-send-name-header")
 	ignore(noTuning, `option abortonclose, option nolinger, option independent-streams, option prefer-last-server, option checkcache, option httpclose, option forceclose,
 		option http-server-close, option http-keep-alive, option http-tunnel, option http-pretend-keepalive, option http-no-delay, option http-buffer-request,
 		option http-use-htx, option http-use-proxy-header, option idle-close-on-response, option disable-h2-upgrade, option h1-case-adjust-bogus-client,
@@ -172,7 +177,7 @@ func (t table) addProxy() {
 }
 
 // addRules adds the actions of rules. Those that only count or set variables are harmless, because a rule that tests the result has its own note.
-func (t table) addRules() {
+func (t keywordTable) addRules() {
 	for _, rules := range []string{"tcp-request connection", "tcp-request session", "tcp-request content", "tcp-response content", "http-request", "http-response", "http-after-response"} {
 		t.add("proxy "+rules, harmless, many, "skipped, because mqedge has no variables, counters or marks",
 			`set-var*, unset-var*, sc-inc-gpc*, sc-add-gpc*, sc-set-gpt*,
@@ -189,13 +194,13 @@ func (t table) addRules() {
 	t.add("proxy http-request", harmless, many, noTuning, "set-timeout, wait-for-body, wait-for-handshake, disable-l7-retry, early-hint, strict-mode")
 	t.add("proxy tcp-response content", harmless, 0, "", "accept")
 	for _, rules := range []string{"http-response", "http-after-response"} {
-		t.add("proxy "+rules, missed, many, sameHeaders, "set-header, add-header, del-header, replace-header, replace-value")
+		t.add("proxy "+rules, noticeable, many, sameHeaders, "set-header, add-header, del-header, replace-header, replace-value")
 		t.add("proxy "+rules, harmless, many, sameHeaders, "allow, strict-mode, track-sc*")
 	}
-	t.add("proxy", missed, many, sameHeaders, "rspadd, rspdel, rspidel")
+	t.add("proxy", noticeable, many, sameHeaders, "rspadd, rspdel, rspidel")
 }
 
-func (t table) addParameters() {
+func (t keywordTable) addParameters() {
 	t.add("bind", guard, 0, "", "ssl, accept-proxy, v6only, no-sslv3, no-tlsv10, no-tlsv11, no-tlsv12, no-tlsv13, force-tlsv10, force-tlsv11, force-tlsv12, force-tlsv13")
 	t.add("bind", guard, 1, "", "ca-file, crl-file, verify, ssl-min-ver, ssl-max-ver, ciphers, ciphersuites, curves, ecdhe, sigalgs, client-sigalgs")
 	t.add("bind", setting, 1, "", "crt, default-crt, crt-list, alpn, maxconn, tcp-ut")
@@ -204,7 +209,7 @@ func (t table) addParameters() {
 	t.add("bind", harmless, 0, "", "v4v6, defer-accept, tfo, quic-force-retry, prefer-client-ciphers, no-ca-names, no-alpn, no-strict-sni")
 	t.add("bind", harmless, 1, "", `backlog, name, nice, id, idle-ping, process, thread, shards, user, group, mode, uid, gid, level, proto, severity-output, guid-prefix,
 		expose-fd, nbconn, label, ca-sign-pass, quic-cc-algo, quic-socket, ktls`)
-	t.add("bind", missed, 1, noTuning, "mss")
+	t.add("bind", noticeable, 1, noTuning, "mss")
 	t.add("bind", harmless, 1, noTuning, "cc, npn, ocsp-update, ech")
 	t.add("bind", harmless, 0, "skipped, because mqedge does not accept TLS early data", "allow-0rtt")
 	t.add("bind", harmless, 1, "mqedge cannot use HAProxy's key files; set tls.ticket_keys_file to keep ticket keys across restarts and "+
@@ -234,10 +239,10 @@ func (t table) addParameters() {
 		no-verifyhost, no-sslv3, no-tlsv10, no-tlsv11, tfo, no-tfo, allow-0rtt, check-reuse-pool, no-agent-check, strict-maxconn, sni-auto, no-sni-auto`)
 	t.add("server", harmless, 1, "", `init-addr, init-state, resolve-opts, cookie, id, alpn, proto, check-proto, check-alpn, check-sni, pool-max-conn, pool-purge-delay,
 		pool-low-conn, pool-conn-name, max-reuse, log-proto, guid, ws, hash-key, idle-ping, shard`)
-	t.add("server", missed, 1, "skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
+	t.add("server", noticeable, 1, "skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
 		"set it in the upstream, such as slow_start: {connects_per_second: 50, for: 30s}", "slowstart")
 	t.add("server", harmless, 1, noQueue, "minconn, maxqueue")
-	t.add("server", missed, 0, "skipped, because mqedge checks each endpoint directly: see health.active", "agent-check")
+	t.add("server", noticeable, 0, "skipped, because mqedge checks each endpoint directly: see health.active", "agent-check")
 	t.add("server", harmless, 1, "skipped, because mqedge checks each endpoint directly: see health.active",
 		"track, agent-port, agent-inter, agent-addr, agent-send, addr")
 	t.add("server", harmless, 1, "skipped, because mqedge uses the same interval, inter, for all checks", "fastinter, downinter")
@@ -252,7 +257,7 @@ func (t table) addParameters() {
 }
 
 // find returns the row for the longest name that the words begin with, and the number of words in that name.
-func (t table) find(scope string, words []string) (k keyword, length int) {
+func (t keywordTable) find(scope string, words []string) (k keyword, length int) {
 	const longest = 4
 	for n := min(longest, len(words)); n > 0; n-- {
 		name := scope + " " + strings.Join(words[:n], " ")
@@ -278,13 +283,13 @@ type parameter struct {
 func (p parameter) String() string { return convert.Quote(strings.TrimSpace(p.name + " " + p.value)) }
 
 // parameters splits words into parameters. An unknown one is taken to have no value.
-func (t table) parameters(scope string, words []string) []parameter {
+func (t keywordTable) parameters(scope string, words []string) []parameter {
 	var all []parameter
 	for i := 0; i < len(words); i++ {
 		p := parameter{name: words[i]}
 		if p.keyword, _ = t.find(scope, words[i:i+1]); p.args == 1 {
 			i++
-			p.value, p.incomplete = at(words, i), i == len(words)
+			p.value, p.incomplete = wordAt(words, i), i == len(words)
 		}
 		all = append(all, p)
 	}

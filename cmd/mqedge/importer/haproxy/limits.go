@@ -9,9 +9,10 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// limit parses a test of the number of connections from an address. If that fails, the test stays unknown.
-func (r *ruleReader) limit(l *line, name string, words []string, t test) test {
-	number, op := at(words, 1), at(words, 0)
+// parseConnLimit parses a test such as "sc0_conn_cur ge 10", which counts the connections that "track-sc0 src" tracks. It returns t
+// unchanged if the test is not a limit per address. The number becomes the limit whether the test says ge or gt, so it can be off by one.
+func (r *ruleReader) parseConnLimit(l *line, fetch string, words []string, t aclTest) aclTest {
+	number, op := wordAt(words, 1), wordAt(words, 0)
 	if len(words) == 1 {
 		number, op = strings.TrimSuffix(op, ":"), "ge"
 	}
@@ -19,49 +20,51 @@ func (r *ruleReader) limit(l *line, name string, words []string, t test) test {
 	if !ok || n == 0 || len(words) > 2 || !slices.Contains([]string{"eq", "ge", "gt", "le", "lt"}, op) {
 		return t
 	}
-	counter := strings.TrimSuffix(name, "_conn_cur")
-	if counter == "sc" {
-		_, argument, _ := strings.Cut(t.unknown, "(")
+	counter := strings.TrimSuffix(fetch, "_conn_cur")
+	if counter == "sc" { // sc_conn_cur(0) means sc0_conn_cur.
+		_, argument, _ := strings.Cut(t.nonAddressExpr, "(")
 		counter += argument[:min(1, len(argument))]
 	}
-	if r.other[counter] {
+	if r.nonAddressCounters[counter] {
 		return t
 	}
-	from, counted := r.tracked[counter]
+	tracked, counted := r.tracked[counter]
 	if counter == "src" {
 		for _, each := range r.tracked {
-			from, counted = from.Or(each), true
+			tracked, counted = tracked.Or(each), true
 		}
 	}
 	if !counted {
-		from = convert.Everyone()
-		if r.secondPass && !strings.Contains(t.unknown, "(") { // which can be a table that others fill
+		tracked = convert.Everyone()
+		mayNameTable := strings.Contains(t.nonAddressExpr, "(") // Other sections may fill that stick table.
+		if r.secondPass && !mayNameTable {                      // Only the second pass has seen all track-sc rules.
 			r.importer.noteStricter(l,
 				"without tcp-request connection track-sc0 src, HAProxy counts no connections here and never applies "+
 					"this limit, but mqedge does apply it")
 		}
 	}
-	return test{limit: n, below: op == "lt" || op == "le", from: from}
+	return aclTest{connLimit: n, trueBelowLimit: op == "lt" || op == "le", addresses: tracked}
 }
 
-// limited are clients with a limit of connections from each address.
-type limited struct {
-	limit int // 0: none
-	who   convert.Addresses
-	line  *line
+// limitGroup is the clients that share a limit of connections per address.
+type limitGroup struct {
+	limit   int // 0: none
+	clients convert.Addresses
+	line    *line
 }
 
-// maxLimits is how many different limits are compared. Each takes another look at all rules.
+// maxLimits is how many different limits are compared. Each limit evaluates all rules again.
 const maxLimits = 100
 
-// perIP returns the limit for most clients, since a listener has only one, and those who have none. It adds notes about other limits.
-func (im *importer) perIP(lists ruleLists, s situation) (limit int, unlimited convert.Addresses) {
-	var all []limited
+// perIPLimit returns the connection limit that covers the most addresses, because a listener has only one, and the addresses that have no
+// limit. It adds notes about the other limits.
+func (im *importer) perIPLimit(lists ruleLists, assume assumptions) (limit int, unlimited convert.Addresses) {
+	var all []limitGroup
 	for _, list := range lists {
 		for _, r := range list {
 			for _, t := range r.condition.tests() {
-				if t.limit > 0 {
-					all = append(all, limited{limit: t.limit, line: r.line})
+				if t.connLimit > 0 {
+					all = append(all, limitGroup{limit: t.connLimit, line: r.line})
 				}
 			}
 		}
@@ -69,7 +72,7 @@ func (im *importer) perIP(lists ruleLists, s situation) (limit int, unlimited co
 	if all == nil {
 		return 0, convert.Addresses{}
 	}
-	slices.SortStableFunc(all, func(a, b limited) int { return cmp.Compare(a.limit, b.limit) })
+	slices.SortStableFunc(all, func(a, b limitGroup) int { return cmp.Compare(a.limit, b.limit) })
 	different := 1
 	for i := range all[1:] {
 		if all[i].limit != all[i+1].limit {
@@ -82,46 +85,48 @@ func (im *importer) perIP(lists ruleLists, s situation) (limit int, unlimited co
 				"set max_connections_per_ip, which applies to all clients except those in unlimited", different)
 		return 0, convert.Addresses{}
 	}
-	s.connections = 0
-	rest := lists.served(s).surely
+	// Evaluate the rules at each limit, in ascending order. A limit applies to the addresses that are first refused there.
+	assume.connections = 0
+	stillServed := lists.served(assume).definitely
 	for i := range all {
 		if i > 0 && all[i].limit == all[i-1].limit {
-			continue // the clients are those of the first
+			continue // The first group with this limit has all its clients.
 		}
-		s.connections = all[i].limit
-		left := lists.served(s).surely
-		all[i].who, rest = rest.Without(left), rest.And(left)
+		assume.connections = all[i].limit
+		servedAtLimit := lists.served(assume).definitely
+		all[i].clients, stillServed = stillServed.Without(servedAtLimit), stillServed.And(servedAtLimit)
 	}
-	all = slices.DeleteFunc(all, func(l limited) bool { return l.who.Empty() })
+	all = slices.DeleteFunc(all, func(l limitGroup) bool { return l.clients.Empty() })
 	if len(all) == 0 {
 		return 0, convert.Addresses{}
 	}
-	most := limited{who: rest}
+	largest := limitGroup{clients: stillServed}
 	for _, l := range all {
-		if l.who.Size() >= most.who.Size() {
-			most = l
+		if l.clients.Size() >= largest.clients.Size() {
+			largest = l
 		}
 	}
 	for _, l := range all {
 		switch {
-		case l.limit == most.limit:
-		case most.limit == 0:
+		case l.limit == largest.limit:
+		case largest.limit == 0:
 			im.noteLooser(l.line,
 				"HAProxy limits each address in %s to %d connections and does not limit others, but mqedge has one limit "+
 					"per listener, so none is imported: set max_connections_per_ip, which applies to all clients except those in unlimited",
-				l.who, l.limit)
+				l.clients, l.limit)
 		default:
-			im.differs(l.limit < most.limit, l.line, "HAProxy limits each address in %s to %d connections, but mqedge has one limit per "+
-				"listener, so max_connections_per_ip %d applies to them too", l.who, l.limit, most.limit)
+			isLooser := l.limit < largest.limit
+			im.noteLooserOrStricter(isLooser, l.line, "HAProxy limits each address in %s to %d connections, but mqedge has one limit per "+
+				"listener, so max_connections_per_ip %d applies to them too", l.clients, l.limit, largest.limit)
 		}
 	}
-	if most.limit == 0 {
+	if largest.limit == 0 {
 		return 0, convert.Addresses{}
 	}
-	return most.limit, rest
+	return largest.limit, stillServed
 }
 
-func (im *importer) writePerIP(lists ruleLists, s situation, l *configs.Listener) {
-	limit, unlimited := im.perIP(lists, s)
+func (im *importer) writePerIP(lists ruleLists, assume assumptions, l *configs.Listener) {
+	limit, unlimited := im.perIPLimit(lists, assume)
 	l.MaxConnectionsPerIP, l.Unlimited = limit, unlimited.Prefixes()
 }

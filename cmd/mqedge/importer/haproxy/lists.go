@@ -7,20 +7,20 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// addressFile is a file of addresses that a test names.
+// addressFile is a file of addresses that an ACL names, as in "src -f FILE".
 type addressFile struct {
-	from  *line
+	line  *line
 	name  string
 	empty bool
 }
 
-// writeAccess writes who is served. Where it can, mqedge reads a file of addresses itself, so that the file can be changed as before.
-// peers are the rules about the senders of a PROXY header.
+// writeAccess sets the listener's allow and deny, or their files, so that it admits exactly served. It prefers a file, so that the operator
+// can change that file as before. peers are the rules about the senders of a PROXY header.
 func (r *ruleReader) writeAccess(served convert.Addresses, peers, clients ruleLists) {
 	im, l, lists := r.importer, r.listener, slices.Concat(peers, clients)
 	r.admitted = served
 	var kept []string
-	if name := im.keepDecidingFile(served, lists, l); name != "" {
+	if name := im.useAccessFile(served, lists, l); name != "" {
 		kept = []string{name}
 	} else {
 		l.Allow, l.Deny = served.Lists()
@@ -28,7 +28,7 @@ func (r *ruleReader) writeAccess(served convert.Addresses, peers, clients ruleLi
 	}
 	for _, each := range slices.Concat(lists...) {
 		for _, f := range each.files() {
-			if each.limits() {
+			if each.hasConnLimit() {
 				im.noteCopiedFile(f, "the limits of the listener")
 			} else if !slices.Contains(kept, f.name) {
 				im.noteCopiedFile(f, "allow and deny")
@@ -37,19 +37,19 @@ func (r *ruleReader) writeAccess(served convert.Addresses, peers, clients ruleLi
 	}
 }
 
-// keepDecidingFile refers to a file if everybody in it is served, or everybody else. It returns its name, or "".
-func (im *importer) keepDecidingFile(served convert.Addresses, lists ruleLists, l *configs.Listener) string {
-	name := lists.file()
+// useAccessFile sets allow_file or deny_file if one file alone determines who is served. It returns the file's name, or "".
+func (im *importer) useAccessFile(served convert.Addresses, lists ruleLists, l *configs.Listener) string {
+	name := lists.soleAddressFile()
 	if name == "" {
 		return ""
 	}
 	list, err := configs.ReadAllowed(im.File(name))
-	switch from := convert.From(list...); {
+	switch listed := convert.From(list...); {
 	case err != nil:
 		return ""
-	case same(served, from):
+	case sameAddresses(served, listed):
 		l.AllowFile = im.File(name)
-	case same(served, from.Not()):
+	case sameAddresses(served, listed.Not()):
 		l.DenyFile = im.File(name)
 	default:
 		return ""
@@ -57,18 +57,19 @@ func (im *importer) keepDecidingFile(served convert.Addresses, lists ruleLists, 
 	return name
 }
 
-func same(a, b convert.Addresses) bool { return a.Without(b).Empty() && b.Without(a).Empty() }
+func sameAddresses(a, b convert.Addresses) bool { return a.Without(b).Empty() && b.Without(a).Empty() }
 
-// file returns the only file of addresses in the rules, or "" if other addresses decide, too. Rules with a limit do not count: they refuse nobody in general.
-func (all ruleLists) file() string {
+// soleAddressFile returns the only file of addresses in the rules, or "" if they also test other addresses. It ignores rules with a
+// connection limit, because those refuse no address outright.
+func (all ruleLists) soleAddressFile() string {
 	var files []addressFile
 	for _, list := range all {
 		for _, r := range list {
-			if r.limits() {
+			if r.hasConnLimit() {
 				continue
 			}
 			for _, t := range r.condition.tests() {
-				if t.files == nil && t.ofAddresses() {
+				if t.files == nil && t.dependsOnAddress() {
 					return ""
 				}
 				files = append(files, t.files...)
@@ -81,8 +82,8 @@ func (all ruleLists) file() string {
 	return files[0].name
 }
 
-// noteCopied adds notes about the files whose addresses are in the configuration now.
-func (im *importer) noteCopied(r rule, into string) {
+// noteCopiedAddresses tells the operator that the addresses from a rule's files were copied. into names the place in the result.
+func (im *importer) noteCopiedAddresses(r rule, into string) {
 	for _, f := range r.files() {
 		im.noteCopiedFile(f, into)
 	}
@@ -90,11 +91,11 @@ func (im *importer) noteCopied(r rule, into string) {
 
 func (im *importer) noteCopiedFile(f addressFile, into string) {
 	if f.empty {
-		im.note(f.from, "%s is empty, and the import cannot keep a file for this rule, so addresses that are added to it have no "+
+		im.note(f.line, "%s is empty, and the import cannot keep a file for this rule, so addresses that are added to it have no "+
 			"effect: import again when it changes", convert.Quote(f.name))
 		return
 	}
-	im.note(f.from, "the addresses in %s are copied into %s: import again after a change, because overlapping lists are merged",
+	im.note(f.line, "the addresses in %s are copied into %s: import again after a change, because overlapping lists are merged",
 		convert.Quote(f.name), into)
 }
 
@@ -106,7 +107,7 @@ func (r rule) files() (all []addressFile) {
 	return all
 }
 
-// limits reports whether a rule tests a number of connections.
-func (r rule) limits() bool {
-	return slices.ContainsFunc(r.condition.tests(), func(t test) bool { return t.limit > 0 })
+// hasConnLimit reports whether a rule tests a number of connections.
+func (r rule) hasConnLimit() bool {
+	return slices.ContainsFunc(r.condition.tests(), func(t aclTest) bool { return t.connLimit > 0 })
 }

@@ -9,15 +9,15 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// logs imports where connections and messages are logged. HAProxy can have many destinations, mqedge one for each of its two logs.
-func (im *importer) logs(sections []*section) {
-	global := im.global.own("log")
+// importLogs imports where connections and messages are logged. HAProxy can have many destinations, mqedge one for each of its two logs.
+func (im *importer) importLogs(sections []*section) {
+	global := im.global.ownLines("log")
 	var ofConnections []*line
 	for _, s := range sections {
 		if !slices.Contains([]string{"defaults", "frontend", "listen"}, s.kind) {
 			continue
 		}
-		for _, l := range s.own("log") {
+		for _, l := range s.ownLines("log") {
 			if l.arg(1) == "global" {
 				ofConnections = append(ofConnections, global...)
 			} else {
@@ -25,11 +25,11 @@ func (im *importer) logs(sections []*section) {
 			}
 		}
 		for _, name := range []string{"log-format", "error-log-format", "log-steps"} {
-			for _, l := range s.own(name) {
+			for _, l := range s.ownLines(name) {
 				im.note(l, "skipped, so the access log is written as JSON; access_log.format accepts a template with $variables")
 			}
 		}
-		for _, l := range s.own("log-tag") {
+		for _, l := range s.ownLines("log-tag") {
 			im.note(l, "skipped, because all listeners share one syslog tag: set access_log.syslog.tag")
 		}
 	}
@@ -91,7 +91,7 @@ func (im *importer) syslog(l *line) *configs.Syslog {
 	return im.Syslog(l.place(), s)
 }
 
-// syslogAddress returns the target of a log line as mqedge writes it. Rings and others that it does not have stay as they are.
+// syslogAddress returns the target of a log line as mqedge writes it. Unsupported targets, such as ring@NAME, stay unchanged.
 func syslogAddress(target string) string {
 	family, address, found := strings.Cut(target, "@")
 	if !found {

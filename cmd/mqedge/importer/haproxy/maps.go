@@ -12,9 +12,9 @@ import (
 
 // backendMap is the map with which a use_backend line chooses a backend.
 type backendMap struct {
-	from      *line
-	sample    string
-	byNetwork bool // It is a map_ip. Other maps compare text.
+	line      *line
+	sample    string // The value to look up, such as src or req.ssl_sni.
+	isMapIP   bool   // map_ip compares networks. Other maps compare text.
 	entries   []convert.Entry[string]
 	otherwise string // The backend for a value that is not in the map. It does not apply to clients without a value.
 }
@@ -27,8 +27,8 @@ type mapRoute struct {
 
 var mapUse = regexp.MustCompile(`^%\[([^\]]+?),map(?:_(str|ip))?\(([^,()]+)(?:,([^,()]*))?\)\]$`)
 
-// computedName begins the notes about a use_backend line whose backends the importer cannot find, or cannot write routes for.
-const computedName = "this backend name is computed for each connection, which the importer supports only as one lookup in a readable " +
+// computedNote begins the notes about a use_backend line whose backends the importer cannot find, or cannot write routes for.
+const computedNote = "this backend name is computed for each connection, which the importer supports only as one lookup in a readable " +
 	"map of names or addresses, without a prefix, a suffix or a condition"
 
 // readMap reads the map of a use_backend line that has no condition.
@@ -41,7 +41,7 @@ func (im *importer) readMap(l *line) (m backendMap, ok bool) {
 	if err != nil {
 		return m, false
 	}
-	m = backendMap{from: l, sample: strings.ToLower(use[1]), byNetwork: use[2] == "ip", otherwise: use[4]}
+	m = backendMap{line: l, sample: strings.ToLower(use[1]), isMapIP: use[2] == "ip", otherwise: use[4]}
 	for _, text := range lines {
 		end := strings.IndexAny(text+" ", " \t")
 		m.entries = append(m.entries, convert.Entry[string]{Key: text[:end], To: strings.Trim(text[end:], " \t")})
@@ -49,8 +49,8 @@ func (im *importer) readMap(l *line) (m backendMap, ok bool) {
 	return m, true
 }
 
-// namesOf returns the backends that a use_backend line can lead to.
-func (im *importer) namesOf(l *line) []string {
+// backendNames returns the backends that a use_backend line can lead to.
+func (im *importer) backendNames(l *line) []string {
 	if !strings.Contains(l.arg(1), "%[") {
 		return []string{l.arg(1)}
 	}
@@ -64,29 +64,32 @@ func (im *importer) namesOf(l *line) []string {
 
 // computedRules returns the use_backend lines of a frontend for which the importer cannot tell to which backends they lead.
 func (im *importer) computedRules(f *section) []*line {
-	return slices.DeleteFunc(f.own("use_backend"), func(l *line) bool {
+	return slices.DeleteFunc(f.ownLines("use_backend"), func(l *line) bool {
 		_, isMap := im.readMap(l)
 		return isMap || !strings.Contains(l.arg(1), "%[")
 	})
 }
 
-// noteComputed adds a note to each computed rule of a frontend that is left out for lack of servers, because the rule may lead to some.
+// noteComputed is for a frontend that is left out for lack of servers. It adds a note to each computed rule, because the rule may lead to
+// servers that the importer cannot find.
 func (im *importer) noteComputed(f *section) {
 	for _, l := range im.computedRules(f) {
-		im.noteStricter(l, computedName+": write a use_backend rule for each backend, and import again")
+		im.noteStricter(l, computedNote+": write a use_backend rule for each backend, and import again")
 	}
 }
 
-// mapped returns where clients go if a map chooses for them. HAProxy skips the later rules then, and uses fallback if the map names no
-// backend.
-func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
+// applyMap returns the choice of backends for a line such as "use_backend %[req.ssl_sni,map(FILE)]". HAProxy ignores the rules after such a
+// line, and uses fallback, the default_backend, if the map names no backend. If the map cannot be imported, applyMap returns later, the
+// result of the rules after the line.
+func (r *ruleReader) applyMap(l *line, later, fallback backendChoice) backendChoice {
 	im := r.importer
 	m, ok := im.readMap(l)
-	if ok && r.lacksSample(l, m.sample, true) {
+	if ok && r.mapSampleIsAlwaysEmpty(m) {
 		return fallback
 	}
 	if !ok || !r.supports(m) {
-		im.differs(later.rest != nil || later.routes != nil, l, computedName+", so these clients %s", later.name())
+		servedByLaterRules := later.catchAll != nil || later.reversedRoutes != nil
+		im.noteLooserOrStricter(servedByLaterRules, l, computedNote+", so these clients %s", later.describe())
 		return later
 	}
 	im.note(l, "the entries of the map are copied into the routes: import again after a change, because a route that you add "+
@@ -95,44 +98,46 @@ func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
 	im.noteUnmatched(l, m.commented())
 
 	c := r.comparisonOf(m.sample)
-	rest := r.leadTo(l, mapRoute{convert.AnyClient(), m.otherwise}, fallback)
+	lastRoute := r.resolveBackend(l, mapRoute{convert.AnyClient(), m.otherwise}, fallback)
 	var routes []mapRoute
-	if m.ofAddresses() {
+	if m.looksUpClientAddress() {
 		routes = r.addressRoutes(m)
 	} else {
-		routes = im.nameRoutes(m, c, rest.to)
+		routes = im.nameRoutes(m, c, lastRoute.backend)
 	}
-	if mayLackValue := !m.ofAddresses() && c.key != "path"; mayLackValue && rest.to != fallback.rest {
+	// Clients with an unlisted value get the map's default backend, but clients without any value get the fallback. So a route for "*" takes
+	// the former, and lastRoute the latter.
+	if mayLackValue := !m.looksUpClientAddress() && c.key != "path"; mayLackValue && lastRoute.backend != fallback.catchAll {
 		routes = append(routes, mapRoute{convert.TextRoute(c.key, []string{"*"}), m.otherwise})
-		rest.to = fallback.rest
+		lastRoute.backend = fallback.catchAll
 	}
-	var d decision
+	var list routeList
 	for _, each := range routes {
-		d = append(d, r.leadTo(l, each, fallback))
+		list = append(list, r.resolveBackend(l, each, fallback))
 	}
-	return append(d, rest).leading()
+	return append(list, lastRoute).backendChoice() // Of lastRoute, this uses only the backend.
 }
 
-// leadTo finds the backend of a route.
-func (r *ruleReader) leadTo(l *line, m mapRoute, fallback leading) routed {
+// resolveBackend finds the backend of a route.
+func (r *ruleReader) resolveBackend(l *line, m mapRoute, fallback backendChoice) backendRoute {
 	b := r.importer.backends[m.backend]
 	if b == nil {
-		b = fallback.rest
+		b = fallback.catchAll
 	}
-	if !r.serves(b) {
+	if !r.canUse(b) {
 		if !hasComment(m.backend) { // Such an entry has its own note.
-			r.noteRefused(l, m.backend)
+			r.noteIfRefused(l, m.backend)
 		}
 		m.Refuse, b = true, nil
 	}
-	return routed{Route: m.Route, to: b}
+	return backendRoute{Route: m.Route, backend: b}
 }
 
 // reachedBackendRules returns the use_backend rules up to the first map that can be imported, and adds a note to each of the others.
 func (r *ruleReader) reachedBackendRules() []*line {
-	rules := r.frontend.own("use_backend")
+	rules := r.frontend.ownLines("use_backend")
 	for i, l := range rules {
-		if m, ok := r.importer.readMap(l); ok && (r.supports(m) || r.lacksSample(l, m.sample, true)) {
+		if m, ok := r.importer.readMap(l); ok && (r.supports(m) || r.mapSampleIsAlwaysEmpty(m)) {
 			for _, later := range rules[i+1:] {
 				r.importer.note(later, "this rule never matched in HAProxy, because a map before it decides for all clients")
 			}
@@ -142,12 +147,21 @@ func (r *ruleReader) reachedBackendRules() []*line {
 	return rules
 }
 
-// supports reports whether routes have a condition for the sample of a map.
-func (r *ruleReader) supports(m backendMap) bool {
-	return m.ofAddresses() || !m.byNetwork && textTest{key: r.comparisonOf(m.sample).key}.isRoutableIn(r.listener)
+func (r *ruleReader) mapSampleIsAlwaysEmpty(m backendMap) bool {
+	const hasValues = true // The map's keys.
+	return r.sampleIsAlwaysEmpty(m.line, m.sample, hasValues)
 }
 
-func (m *backendMap) ofAddresses() bool { return m.sample == "src" || m.sample == "src,lower" }
+// supports reports whether routes have a condition for the sample of a map.
+func (r *ruleReader) supports(m backendMap) bool {
+	if m.looksUpClientAddress() {
+		return true
+	}
+	sampleTest := textTest{key: r.comparisonOf(m.sample).key}
+	return !m.isMapIP && sampleTest.isRoutableIn(r.listener)
+}
+
+func (m *backendMap) looksUpClientAddress() bool { return m.sample == "src" || m.sample == "src,lower" }
 
 // removeDuplicates keeps the first entry for each key, and returns the others that name another backend.
 func (m *backendMap) removeDuplicates() (hidden []unmatched) {
@@ -176,39 +190,41 @@ func (m *backendMap) commented() (all []unmatched) {
 
 func hasComment(backend string) bool { return strings.ContainsAny(backend, " \t#") }
 
-// maxSpellings limits the patterns that the other spellings of its keys add to a map, so that the routes stay readable.
+// maxSpellings limits the patterns for upper and lower case variants of a map's keys, such as /ws and /WS, so that routes stay readable.
 const maxSpellings = 1000
 
 // nameRoutes returns the routes for a map of texts. others is the backend of clients without an entry, or nil.
 func (im *importer) nameRoutes(m backendMap, c comparison, others *section) []mapRoute {
 	var names []convert.Entry[string]
 	var never []unmatched
-	var oneSpelling []string
+	var exactCaseKeys []string
 	for _, e := range m.entries {
 		if why := c.neverMatches(e.Key); why != "" {
 			never = append(never, unmatched{e.Key, why})
 			continue
 		}
-		if !isPattern(c.key, e.Key) || strings.Contains(e.Key, "*") {
-			im.noteLooser(m.from, "%s", skippedNote(e.Key))
+		wouldBecomeWildcard := strings.Contains(e.Key, "*")
+		if !isValidRouteValue(c.key, e.Key) || wouldBecomeWildcard {
+			im.noteLooser(m.line, "%s", skippedNote(e.Key))
 			continue
 		}
 		spellings, _ := c.patterns(e.Key)
 		if tooMany := len(spellings) > 1 && len(names) > maxSpellings; spellings == nil || tooMany {
 			spellings = []string{e.Key}
 			if im.backends[e.To] != others {
-				oneSpelling = append(oneSpelling, e.Key)
+				exactCaseKeys = append(exactCaseKeys, e.Key)
 			}
 		}
 		for _, spelling := range spellings {
 			names = append(names, convert.Entry[string]{Key: spelling, To: e.To})
 		}
 	}
-	im.noteUnmatched(m.from, never)
+	im.noteUnmatched(m.line, never)
 	im.noteOddHosts(m, c)
-	if oneSpelling != nil {
-		im.differs(others != nil, m.from, "mqedge matches %s case-sensitively, so other spellings of %s are treated as if they were not "+
-			"in the map", c.key, firstOf(oneSpelling))
+	if exactCaseKeys != nil {
+		im.noteLooserOrStricter(others != nil, m.line,
+			"mqedge matches %s case-sensitively, so other spellings of %s are treated as if they were not "+
+				"in the map", c.key, firstOf(exactCaseKeys))
 	}
 	var routes []mapRoute
 	for _, group := range convert.NameGroups(names) {
@@ -217,7 +233,7 @@ func (im *importer) nameRoutes(m backendMap, c comparison, others *section) []ma
 	return routes
 }
 
-// noteOddHosts adds notes about the host names of a map that HAProxy matches only in an unusual spelling.
+// noteOddHosts adds notes about the host names of a map that HAProxy matches only with capitals or a trailing dot.
 func (im *importer) noteOddHosts(m backendMap, c comparison) {
 	backends := map[string]string{}
 	var odd []convert.Entry[string]
@@ -228,18 +244,18 @@ func (im *importer) noteOddHosts(m backendMap, c comparison) {
 			backends[e.Key] = e.To
 		}
 	}
-	var alone []string
+	var onlyOddlySpelled []string
 	for _, e := range odd {
 		name := route.HostName(e.Key)
 		if to, listed := backends[name]; !listed {
-			backends[name], alone = e.To, append(alone, e.Key)
+			backends[name], onlyOddlySpelled = e.To, append(onlyOddlySpelled, e.Key)
 		} else if to != e.To {
-			im.noteLooser(m.from, "the map has different backends for two spellings of %s, but mqedge sends both to the same one",
+			im.noteLooser(m.line, "the map has different backends for two spellings of %s, but mqedge sends both to the same one",
 				convert.Quote(name))
 		}
 	}
-	if alone != nil {
-		im.note(m.from, oddHosts, firstOf(alone))
+	if onlyOddlySpelled != nil {
+		im.note(m.line, oddHostNote, firstOf(onlyOddlySpelled))
 	}
 }
 

@@ -13,7 +13,8 @@ const byteOrderMark = "\ufeff"
 // maxListSize is the size of the largest list that mqedge reads.
 const maxListSize = 256 << 20
 
-// nameFile is a file of names, with the way in which a test compares them.
+// nameFile is the pattern file of an ACL, as in "req.ssl_sni -f FILE", with the way in which the ACL compares its lines. The lines are
+// names, such as hosts, client ids or user names.
 type nameFile struct {
 	name string
 	comparison
@@ -38,7 +39,7 @@ func patternLines(file string) ([]string, error) {
 func (im *importer) testOfFile(f nameFile) textTest {
 	t, known := im.nameFiles[f]
 	if !known {
-		t = f.test(im.File(f.name))
+		t = f.translate(im.File(f.name))
 		im.nameFiles[f] = t
 	}
 	return t
@@ -47,13 +48,14 @@ func (im *importer) testOfFile(f nameFile) textTest {
 // strayText matches a line whose comment or invisible characters were hardly meant as part of the name.
 var strayText = regexp.MustCompile(`\s#|\s$|^` + byteOrderMark)
 
-// test refers to the file if mqedge reads it as HAProxy does, and otherwise has a copy of its names.
-func (f nameFile) test(path string) textTest {
+// translate returns the file as a condition of routes. The condition names the file if mqedge reads it as HAProxy does, and otherwise has a
+// copy of the names.
+func (f nameFile) translate(path string) textTest {
 	values, _ := patternLines(path) // The check of the imported configuration reports a file that cannot be read.
 	values = slices.DeleteFunc(values, func(value string) bool { return strings.HasPrefix(value, byteOrderMark+"#") })
 	t := f.testOf(values)
 	for _, value := range values {
-		if !f.ofHosts() && strayText.MatchString(value) {
+		if !f.comparesHostNames() && strayText.MatchString(value) {
 			t.unmatched = append(t.unmatched, unmatched{value, "comments and invisible characters count as part of the name"})
 		}
 	}
@@ -68,7 +70,7 @@ func (f nameFile) test(path string) textTest {
 // readsDifferently reports whether mqedge would reject a line, or match other clients with it than HAProxy does.
 func (f nameFile) readsDifferently(value string) bool {
 	trimmed := strings.TrimSpace(strings.TrimPrefix(value, byteOrderMark))
-	return trimmed != value || strings.Contains(value, "*") || strings.ContainsFunc(value, convert.Control) || f.excludesCase(value)
+	return trimmed != value || strings.Contains(value, "*") || strings.ContainsFunc(value, convert.Control) || f.ruledOutByConverter(value)
 }
 
 // copiedFile is a file of names that routes cannot refer to, with the first line that prevents it.
@@ -79,6 +81,6 @@ func (im *importer) noteValues(l *line, t textTest) {
 	im.noteUnmatched(l, t.unmatched)
 	for _, f := range t.copied {
 		im.note(l, "the names in %s are copied into the routes, because mqedge would read the line %s differently: import again "+
-			"after a change", convert.Quote(f.name), firstOf([]string{f.line}))
+			"after a change", convert.Quote(f.name), quoteValue(f.line))
 	}
 }

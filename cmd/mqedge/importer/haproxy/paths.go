@@ -10,8 +10,8 @@ import (
 )
 
 var (
-	backReference = regexp.MustCompile(`\\(\d)`)
-	substitution  = regexp.MustCompile(`^%\[path,regsub\(([^,()]+),([^,()\\]*)\)\]$`)
+	backReference  = regexp.MustCompile(`\\(\d)`)
+	regsubArgument = regexp.MustCompile(`^%\[path,regsub\(([^,()]+),([^,()\\]*)\)\]$`) // Such as %[path,regsub(^/old,/new)].
 )
 
 // rewriteOf translates a line with set-path or replace-path. It returns nil for other lines, and if routes cannot do what the line does.
@@ -21,63 +21,66 @@ func rewriteOf(l *line) *convert.Rewrite {
 	case l.begins("http-request", "replace-path") && len(args) == 2 && !strings.Contains(args[1], "$"):
 		return convert.NewRewrite(args[0], backReference.ReplaceAllString(args[1], "$$$1"))
 	case l.begins("http-request", "set-path") && len(args) == 1:
-		switch m := substitution.FindStringSubmatch(args[0]); {
-		case m == nil && strings.Contains(args[0], "$"), m != nil && strings.Contains(m[2], "$"): // It does not name a group here.
-		case m == nil:
+		regsub := regsubArgument.FindStringSubmatch(args[0])
+		expression, replacement := wordAt(regsub, 1), wordAt(regsub, 2)
+		switch {
+		case regsub == nil && strings.Contains(args[0], "$"), strings.Contains(replacement, "$"): // NewRewrite would read $ as a group.
+		case regsub == nil:
 			return convert.NewRewrite("(.*)", strings.ReplaceAll(args[0], "%[path]", "$1"))
-		case strings.HasSuffix(m[1], "$") || strings.HasSuffix(m[1], ".*"):
-			return convert.NewRewrite(m[1], m[2])
-		default:
-			return convert.NewRewrite(m[1]+"(.*)", m[2]+"$1")
+		case strings.HasSuffix(expression, "$") || strings.HasSuffix(expression, ".*"):
+			return convert.NewRewrite(expression, replacement)
+		default: // regsub keeps the text after the match, whereas a Rewrite replaces the whole path.
+			return convert.NewRewrite(expression+"(.*)", replacement+"$1")
 		}
 	}
 	return nil
 }
 
-// rewrites reports whether a section changes requests in a way that mqedge cannot.
-func (s *section) rewrites() bool {
+func (s *section) hasUnsupportedRewrite() bool {
 	return slices.ContainsFunc(s.lines, func(l *line) bool { return changesRequests(l) && rewriteOf(l) == nil })
 }
 
-// before returns the decision for requests whose path a line changes before d looks at it. Its routes have the paths that clients send.
-// ok is false if routes cannot express that.
-func (d decision) before(l *line) (earlier decision, ok bool) {
-	changes := []convert.Change{{From: "/*", To: "/"}} // If no route compares paths, the new path does not matter.
-	if slices.ContainsFunc(d, func(r routed) bool { return r.Path != nil }) {
-		changes = rewriteOf(l).Changes("/*")
+// forPathsBeforeRewrite converts the routes of the rules after a rewrite line. Those rules test the new path, but mqedge's routes see the
+// path that the client sent. So if l turns /old/* into /new/*, a route for /new/a becomes a route for /old/a. ok is false if routes cannot
+// express the result.
+func (list routeList) forPathsBeforeRewrite(l *line) (routes routeList, ok bool) {
+	const allPaths, dummyPath = "/*", "/"
+	changes := []convert.Change{{From: allPaths, To: dummyPath}} // The new path matters only if a route tests it.
+	if slices.ContainsFunc(list, func(r backendRoute) bool { return r.Path != nil }) {
+		changes = rewriteOf(l).Changes(allPaths) // One for each group of paths that l treats alike.
 	}
 	for _, c := range changes {
 		from := convert.AnyClient()
-		if c.From != "/*" {
+		if c.From != allPaths {
 			from.Path = []string{c.From}
 		}
-		if c.To == "" {
+		if inexpressible := c.To == ""; inexpressible {
 			from.Refuse = true
-			earlier = append(earlier, routed{Route: from, rewrites: []*line{l}})
+			routes = append(routes, backendRoute{Route: from, rewrites: []*line{l}})
 			continue
 		}
-		for _, r := range d {
+		for _, r := range list {
 			switch {
 			case r.Path == nil || includes(r.Path, c.To):
 				r.Path = from.Path
 			case slices.ContainsFunc(r.Path, func(p string) bool { return overlapInPart(p, c.To) }):
 				return nil, false
 			default:
-				if r.Path = origins(c, r.Path); r.Path == nil {
+				if r.Path = clientPatterns(c, r.Path); r.Path == nil {
 					continue
 				}
 			}
 			if !r.Refuse {
 				r.rewrites = append([]*line{l}, r.rewrites...)
 			}
-			earlier = append(earlier, r)
+			routes = append(routes, r)
 		}
 	}
-	return earlier.simplified(), true
+	return routes.simplified(), true
 }
 
-// origins returns the patterns that a change turns into those of the given ones that lie within its result.
-func origins(c convert.Change, patterns []string) (all []string) {
+// clientPatterns maps patterns for the rewritten path back to patterns for the client's path. It drops those that c cannot produce.
+func clientPatterns(c convert.Change, patterns []string) (all []string) {
 	to, wild := strings.CutSuffix(c.To, "*")
 	for _, p := range patterns {
 		if rest, within := strings.CutPrefix(p, to); wild && within {
@@ -88,7 +91,7 @@ func origins(c convert.Change, patterns []string) (all []string) {
 }
 
 // changePaths replaces each route whose requests get another path by routes with strip_path and add_path.
-func (im *importer) changePaths(routes decision) (all decision) {
+func (im *importer) changePaths(routes routeList) (all routeList) {
 	noted := map[string]bool{} // One note is enough for all spellings of a path.
 	for i, r := range routes {
 		if r.rewrites == nil {
@@ -103,16 +106,20 @@ func (im *importer) changePaths(routes decision) (all decision) {
 		if !r.Refuse {
 			changed = rewriteOf(l).Routes(r.Route)
 		}
-		for _, r.Route = range changed {
-			if r.Refuse {
+		for _, replacement := range changed {
+			r.Route = replacement
+			if r.Refuse { // No route can make this change, so its paths are refused.
 				r.RequestHeaders = nil
-				if key := im.Origin(l.place()) + strings.ToLower(at(r.Path, 0)); !noted[key] {
+				if key := im.Origin(l.place()) + strings.ToLower(wordAt(r.Path, 0)); !noted[key] {
 					noted[key] = true
 					im.NoteRefusedPaths(l.place(), rewriteOf(l), r.Route)
 				}
 			}
-			if r.StripPath && r.Path != nil && original.Path != nil && !includes(original.Path, r.Path...) {
-				all = append(all, im.changePaths(routes[i+1:].withoutSlash(r.Route))...)
+			// Stripping the prefix of /app/* takes a route with the path /app, which also matches /app itself. That request belongs to
+			// later routes, so copies of them must come first.
+			widened := r.StripPath && r.Path != nil && original.Path != nil && !includes(original.Path, r.Path...)
+			if widened {
+				all = append(all, im.changePaths(routes[i+1:].forBareDirectory(r.Route))...)
 			}
 			all = append(all, r)
 		}
@@ -120,11 +127,11 @@ func (im *importer) changePaths(routes decision) (all decision) {
 	return all
 }
 
-// withoutSlash returns the routes of d for /app, which a route that strips /app/ would otherwise take away from them. It stops at a refusal,
-// because that would hold for /app/ too.
-func (d decision) withoutSlash(strip configs.Route) decision {
-	bare, _ := d.within(strip)
-	if i := slices.IndexFunc(bare, func(r routed) bool { return r.Refuse }); i >= 0 {
+// forBareDirectory narrows the routes to the path of stripRoute, such as /app. The result ends before the first refusal, because a
+// refusing route ignores a trailing slash, and so would also take /app/ from stripRoute.
+func (list routeList) forBareDirectory(stripRoute configs.Route) routeList {
+	bare, _ := list.narrowedTo(stripRoute)
+	if i := slices.IndexFunc(bare, func(r backendRoute) bool { return r.Refuse }); i >= 0 {
 		bare = bare[:i]
 	}
 	return bare.simplified()

@@ -8,41 +8,53 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// stream collects the properties from which the protocol of a frontend is guessed.
-func (im *importer) stream(f, b *section, l *configs.Listener) convert.Stream {
+// protocolEvidence collects the ports, names and rules from which the protocol of a frontend is guessed. If l is nil, it reads the ports
+// and TLS from the frontend's bind lines.
+func (im *importer) protocolEvidence(f, b *section, l *configs.Listener) convert.Stream {
 	backends := []*section{b}
-	if !f.http() && f.head != nil {
-		backends = im.reachable(f)
+	if hasFrontend := f.head != nil; hasFrontend && !f.http() {
+		backends = im.usableBackends(f)
 	}
-	st := rulesOf(f)
-	st.Said, st.Names, st.HTTP = im.protocol, []string{f.name}, f.http() || b.http()
+	st := ruleEvidence(f)
+	st.Said = im.protocol // From --protocol.
+	st.Names, st.HTTP = []string{f.name}, f.http() || b.http()
 	for _, b := range backends {
-		of := im.evidenceOf(b)
-		st.Behind, st.Names, st.TLSBehind = append(st.Behind, of.Behind...), append(st.Names, of.Names...), st.TLSBehind || of.TLSBehind
-		st.Passed, st.WebSocket, st.MQTT = st.Passed || of.Passed, st.WebSocket || of.WebSocket, st.MQTT || of.MQTT
-		st.OnlyMQTT, st.MQTTPath = st.OnlyMQTT || of.OnlyMQTT, st.MQTTPath || of.MQTTPath
+		backend := im.backendEvidence(b)
+		st.Behind = append(st.Behind, backend.Behind...) // The servers' ports. Front has the listener's.
+		st.Names = append(st.Names, backend.Names...)
+		st.TLSBehind = st.TLSBehind || backend.TLSBehind
+		st.Passed = st.Passed || backend.Passed // TLS passthrough.
+		st.WebSocket = st.WebSocket || backend.WebSocket
+		st.MQTT = st.MQTT || backend.MQTT
+		st.OnlyMQTT = st.OnlyMQTT || backend.OnlyMQTT // Rules not only read MQTT, but decide by it.
+		st.MQTTPath = st.MQTTPath || backend.MQTTPath
 	}
 	if l != nil {
 		st.TLS, st.Front = l.TLS != nil, convert.Ports(l.Bind)
 		return st
 	}
-	for _, line := range f.own("bind") {
+	for _, line := range f.ownLines("bind") {
 		addresses, _ := bindAddresses(line.arg(1))
 		st.Front, st.TLS = append(st.Front, convert.Ports(addresses)...), st.TLS || slices.Contains(line.from(2), "ssl")
 	}
 	return st
 }
 
-// evidenceOf returns what a backend says about the protocol.
-func (im *importer) evidenceOf(b *section) convert.Stream {
-	if known, is := im.evidence[b]; is {
-		return known
+// evidenceWithoutFrontend is like protocolEvidence, but ignores the frontends that use b.
+func (im *importer) evidenceWithoutFrontend(b *section) convert.Stream {
+	return im.protocolEvidence(&section{}, b, nil)
+}
+
+// backendEvidence returns what a backend says about the protocol.
+func (im *importer) backendEvidence(b *section) convert.Stream {
+	if cached, ok := im.evidenceCache[b]; ok {
+		return cached
 	}
-	st := rulesOf(b)
-	st.MQTTPath = st.MQTTPath || im.mqttPath[b]
+	st := ruleEvidence(b)
+	st.MQTTPath = st.MQTTPath || im.getsMQTTPath[b]
 	var addresses []string
-	for _, s := range b.own("server") {
-		if address, ok := serverAddress(s.arg(2), 0); ok {
+	for _, s := range b.ownLines("server") {
+		if address, ok := serverAddress(s.arg(2), noDefaultPort); ok {
 			addresses = append(addresses, address)
 			if host := address[:strings.LastIndexByte(address, ':')]; strings.Trim(host, "0123456789.") != "" {
 				st.Names = append(st.Names, host)
@@ -50,24 +62,24 @@ func (im *importer) evidenceOf(b *section) convert.Stream {
 		}
 		st.TLSBehind = st.TLSBehind || slices.Contains(s.from(3), "ssl")
 	}
-	for _, s := range b.own("server-template") {
+	for _, s := range b.ownLines("server-template") {
 		st.Names, st.TLSBehind = append(st.Names, s.arg(3)), st.TLSBehind || slices.Contains(s.from(4), "ssl")
 		if address, ok := convert.Address(s.arg(3)); ok {
 			addresses = append(addresses, address)
 		}
 	}
-	for _, d := range b.under("default-server") {
+	for _, d := range b.allLines("default-server") {
 		st.TLSBehind = st.TLSBehind || slices.Contains(d.words, "ssl")
 	}
 	st.Behind, st.Names = convert.Ports(addresses), append(st.Names, b.name)
 	slices.Sort(st.Behind)
-	st.Behind = slices.Compact(st.Behind) // since every listener that leads here looks at them
-	im.evidence[b] = st
+	st.Behind = slices.Compact(st.Behind) // Every listener with this backend scans the list.
+	im.evidenceCache[b] = st
 	return st
 }
 
-// rulesOf returns what the rules of a section say about the protocol.
-func rulesOf(s *section) convert.Stream {
+// ruleEvidence returns what the rules of a section say about the protocol.
+func ruleEvidence(s *section) convert.Stream {
 	st := convert.Stream{
 		Passed: s.evaluates("req.ssl_sni", "req_ssl_sni", "req.ssl_hello_type", "req_ssl_hello_type", "req.ssl_ver", "req_ssl_ver", "req.ssl_alpn",
 			"req.ssl_ec_ext", "req.ssl_st_ext"),
@@ -78,8 +90,8 @@ func rulesOf(s *section) convert.Stream {
 		for _, test := range l.tests() {
 			fetch, _, _ := strings.Cut(strings.TrimPrefix(strings.ToLower(test[0]), "req."), ",")
 			for i, pattern := range test[1:] {
-				switch {
-				case test[i] == "-f":
+				switch previousWord := test[i]; {
+				case previousWord == "-f": // The pattern is a file name.
 				case strings.HasPrefix(fetch, "hdr") && strings.HasSuffix(fetch, "(upgrade)"):
 					st.WebSocket = st.WebSocket || strings.EqualFold(pattern, "websocket")
 				case strings.HasPrefix(fetch, "path") || strings.HasPrefix(fetch, "url") && !strings.HasPrefix(fetch, "url_param"):
@@ -101,21 +113,24 @@ func (s *section) dependsOn(rule *line, names ...string) bool {
 	lines := []*line{rule}
 	_, condition := cutCondition(rule.words)
 	for _, word := range condition {
-		lines = append(lines, s.own("acl", strings.TrimLeft(word, "!"))...)
+		lines = append(lines, s.ownLines("acl", strings.TrimLeft(word, "!"))...)
 	}
 	return slices.ContainsFunc(lines, func(l *line) bool {
 		return slices.ContainsFunc(l.samples(), func(name string) bool { return slices.Contains(names, name) })
 	})
 }
 
-// unclear returns the backends of a frontend for HTTP that may be brokers, but are imported as web applications.
-func (im *importer) unclear(f *section) []*section {
-	return slices.DeleteFunc(im.reachable(f), func(b *section) bool { return im.webSocket(b) || !im.stream(&section{}, b, nil).Broker() })
+// possibleBrokers returns the backends of a frontend for HTTP that may be brokers, but are imported as web applications.
+func (im *importer) possibleBrokers(f *section) []*section {
+	return slices.DeleteFunc(im.usableBackends(f), func(b *section) bool {
+		return im.isWebSocketBackend(b) || !im.evidenceWithoutFrontend(b).Broker()
+	})
 }
 
 // separatesMQTT reports whether a frontend has one backend for MQTT and another one for other clients.
 func (im *importer) separatesMQTT(f *section) bool {
-	return len(im.reachable(f)) > 1 && slices.ContainsFunc(f.own("use_backend"), func(l *line) bool { return f.dependsOn(l, "mqtt_is_valid") })
+	return len(im.usableBackends(f)) > 1 &&
+		slices.ContainsFunc(f.ownLines("use_backend"), func(l *line) bool { return f.dependsOn(l, "mqtt_is_valid") })
 }
 
 // useAuto says how one listener serves both MQTT and MQTT over WebSocket. The import does not write these routes itself, because HAProxy's
@@ -129,22 +144,22 @@ const useAuto = "write protocol: auto, and replace the listener's upstream and r
 // backends show that, or it leads to a broker and has a backend for HTTP clients. A test of ALPN or of the first bytes is no such evidence,
 // because it can also choose between two brokers, for example by the version of MQTT.
 func (im *importer) sharesWithWebSocket(f *section) bool {
-	backends := im.reachable(f)
+	backends := im.usableBackends(f)
 	hasPortForEach := f.evaluates("dst_port")
 	if len(backends) < 2 || im.readsHTTP(f) || hasPortForEach {
 		return false
 	}
-	st := im.stream(f, backends[0], nil)
+	st := im.protocolEvidence(f, backends[0], nil)
 	if _, why := st.Protocol(); why == convert.TLSPassed { // mqedge cannot see the protocol inside the encrypted stream.
 		return false
 	}
-	hasBothKinds := slices.ContainsFunc(backends, im.plainMQTT) && slices.ContainsFunc(backends, im.webSocket)
-	return hasBothKinds || st.Broker() && slices.ContainsFunc(f.own("use_backend"), f.testsHTTP)
+	hasBothKinds := slices.ContainsFunc(backends, im.isPlainMQTTBackend) && slices.ContainsFunc(backends, im.isWebSocketBackend)
+	return hasBothKinds || st.Broker() && slices.ContainsFunc(f.ownLines("use_backend"), f.testsHTTP)
 }
 
-// plainMQTT reports whether a backend is for MQTT without a WebSocket, judging by itself.
-func (im *importer) plainMQTT(b *section) bool {
-	protocol, _ := im.stream(&section{}, b, nil).Protocol()
+// isPlainMQTTBackend reports whether a backend is for MQTT without a WebSocket, regardless of its frontends.
+func (im *importer) isPlainMQTTBackend(b *section) bool {
+	protocol, _ := im.evidenceWithoutFrontend(b).Protocol()
 	return protocol == "mqtt"
 }
 
@@ -162,29 +177,29 @@ func (s *section) testsHTTP(rule *line) bool {
 	return usesPredefinedACL || s.dependsOn(rule, "req.proto_http", "req_proto_http")
 }
 
-func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKind, comments map[string]string) {
-	switch calls {
-	case anyCalls:
+func (im *importer) setProtocol(f, b *section, l *configs.Listener, traffic trafficKind, comments map[string]string) {
+	switch traffic {
+	case grpcTraffic:
 		l.Protocol = "grpc"
 		if l.TLS != nil {
 			l.TLS.ALPN = nil // mqedge always offers h2
 		}
 		return
-	case requests:
-		if l.Protocol = "http"; im.broker(f) != nil || im.sharesWithCalls(f) {
+	case httpTraffic:
+		if l.Protocol = "http"; im.firstWebSocketBackend(f) != nil || im.sharesWithGRPC(f) {
 			l.Protocol = "auto"
 			if l.TLS != nil {
-				l.TLS.ALPN = nil // mqedge chooses by what else a client offers
+				l.TLS.ALPN = nil // Protocol auto has its own ALPN list.
 			}
 		}
 		return
-	case websocket:
+	case webSocketTraffic:
 		l.Protocol = "mqtt_ws"
 		im.noteStricter(f.head, "mode http is imported as MQTT over WebSocket, so other HTTP requests are refused")
 		return
 	}
 	var why string
-	st := im.stream(f, b, l)
+	st := im.protocolEvidence(f, b, l)
 	l.Protocol, why = im.Protocol(st, l)
 	switch {
 	case l.Protocol == "mqtt" && (im.separatesMQTT(f) || im.sharesWithWebSocket(f)):

@@ -19,11 +19,11 @@ const maxSize = 16 << 20
 type line struct {
 	words []string
 	at    convert.Place
-	unset []string // environment variables in it that are not set
+	unset []string // The environment variables in the line that are not set.
 
-	conditional bool      // It is between .if and .endif.
-	risks       []string  // See [line.risk].
-	remarks     []keyword // The notes of the table for it.
+	insideIf     bool      // It is between .if and .endif.
+	risks        []string  // See [line.addRisk].
+	keywordNotes []keyword // The rows of the [keywordTable] that have a note for this line.
 }
 
 // section is the line that begins a section, and the lines up to the next.
@@ -32,16 +32,16 @@ type section struct {
 	head       *line
 	lines      []*line
 	comments   []string
-	defaults   *section // nil: none
+	defaults   *section // The section from which it inherits, or nil.
 
-	conditional []*line // Lines between .if and .endif, which are not imported.
-	skipped     bool    // There is a note that it is not imported.
+	linesInsideIf []*line // Lines between .if and .endif, which are not imported.
+	skipped       bool    // There is a note that it is not imported.
 
-	samples map[string]bool   // See [section.evaluates].
-	ledTo   map[*section]bool // The backends that the listeners of a frontend choose, whatever their own rules do.
+	samples        map[string]bool   // See [section.evaluates].
+	chosenBackends map[*section]bool // The backends that a frontend's imported routes choose, before access rules apply.
 }
 
-func kinds() []string {
+func sectionKinds() []string {
 	return []string{
 		"global", "defaults", "frontend", "backend", "listen", "resolvers", "peers", "userlist", "mailers", "program", "cache",
 		"ring", "log-forward", "http-errors", "fcgi-app", "crt-store", "traces", "log-profile", "acme",
@@ -79,15 +79,15 @@ func rawContents(file string, limit int) ([]byte, error) {
 }
 
 type reader struct {
-	file     string
-	order    int               // The number of lines so far, in all files.
-	env      map[string]string // variables that the file sets
-	sections []*section
-	current  *section // The section of the next line.
-	macros   []*line
-	blocks   []block  // The open conditional blocks.
-	doubtful bool     // A section began in a conditional block, so the next line may belong to that one instead.
-	comments []string // that belong to the next line
+	file             string
+	order            int               // The number of lines so far, in all files.
+	env              map[string]string // The variables from setenv and presetenv.
+	sections         []*section
+	current          *section // The section of the next line.
+	macros           []*line
+	blocks           []block  // The open conditional blocks.
+	sectionUncertain bool     // A section began in a conditional block, so the next line may belong to that one instead.
+	pendingComments  []string // Comments that are not yet assigned to a section.
 }
 
 // block is an .if line, and the section in which it stands.
@@ -102,7 +102,7 @@ func (r *reader) readFile(file string) error {
 	if err != nil {
 		return err
 	}
-	r.file, r.current, r.blocks, r.comments = file, nil, nil, nil
+	r.file, r.current, r.blocks, r.pendingComments = file, nil, nil, nil
 	number := 0
 	for text := range strings.Lines(string(data)) {
 		number++
@@ -112,7 +112,7 @@ func (r *reader) readFile(file string) error {
 		}
 	}
 	for _, b := range r.blocks {
-		b.from.risk("there is no matching .endif, so the rest of the file is skipped: correct the file")
+		b.from.addRisk("there is no matching .endif, so the rest of the file is skipped: correct the file")
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (r *reader) line(text string, number int) error {
 		return err
 	}
 	if comment != "" {
-		r.comments = append(r.comments, comment) // of what follows, or stands on the same line
+		r.pendingComments = append(r.pendingComments, comment) // It belongs to this line, or else to the next.
 	}
 	if len(words) == 0 {
 		return nil
@@ -135,24 +135,27 @@ func (r *reader) line(text string, number int) error {
 		}
 		unset = append(unset, missing...)
 	}
-	l := &line{words: words, unset: unset, conditional: len(r.blocks) > 0, at: convert.Place{File: r.file, Line: number, Word: words[0], Order: r.order}}
+	l := &line{
+		words: words, unset: unset, insideIf: len(r.blocks) > 0,
+		at: convert.Place{File: r.file, Line: number, Word: words[0], Order: r.order},
+	}
 	s := r.current
 	switch {
 	case strings.HasPrefix(words[0], "."):
 		r.macro(l)
 		return nil
-	case slices.Contains(kinds(), words[0]):
+	case slices.Contains(sectionKinds(), words[0]):
 		r.begin(l)
 		return nil
 	case s == nil:
 		return fmt.Errorf("%s is not in a section such as frontend or backend", convert.Quote(words[0]))
-	case l.conditional:
-		s.conditional = append(s.conditional, l)
+	case l.insideIf:
+		s.linesInsideIf = append(s.linesInsideIf, l)
 		return nil
-	case r.doubtful:
-		l.risk("which section this line belongs to depends on an .if, which the importer cannot evaluate")
+	case r.sectionUncertain:
+		l.addRisk("which section this line belongs to depends on an .if, which the importer cannot evaluate")
 	}
-	s.lines, s.comments, r.comments = append(s.lines, l), append(s.comments, r.comments...), nil
+	s.lines, s.comments, r.pendingComments = append(s.lines, l), append(s.comments, r.pendingComments...), nil
 	if s.kind == "global" && len(words) > 2 && (words[0] == "setenv" || words[0] == "presetenv") {
 		if _, there := r.lookup(words[1]); !there || words[0] == "setenv" {
 			r.env[words[1]] = words[2]
@@ -204,25 +207,25 @@ func (r *reader) macro(l *line) {
 		r.blocks = append(r.blocks, block{l, r.current})
 	case ".elif", ".else", ".endif":
 		if len(r.blocks) == 0 {
-			l.risk("there is no matching .if: correct the file")
+			l.addRisk("there is no matching .if: correct the file")
 			return
 		}
 		last := len(r.blocks) - 1
 		if outer := r.blocks[last].section; outer != nil && outer != r.current {
-			r.current, r.doubtful = outer, true
+			r.current, r.sectionUncertain = outer, true
 		}
 		if l.words[0] == ".endif" {
 			r.blocks = r.blocks[:last]
 		}
 	case ".diag", ".notice", ".warning", ".alert":
 	default:
-		l.risk("the importer does not know this directive, which may affect any other line")
+		l.addRisk("the importer does not know this directive, which may affect any other line")
 	}
 }
 
 func (r *reader) begin(l *line) {
-	s := &section{kind: l.words[0], head: l, comments: r.comments}
-	r.current, r.comments, r.doubtful = s, nil, false
+	s := &section{kind: l.words[0], head: l, comments: r.pendingComments}
+	r.current, r.pendingComments, r.sectionUncertain = s, nil, false
 	args := l.words[1:]
 	if len(args) > 0 && args[0] != "from" {
 		s.name, args = args[0], args[1:]
@@ -232,16 +235,19 @@ func (r *reader) begin(l *line) {
 		from, args = args[1], args[2:]
 	}
 	if len(args) > 0 {
-		l.risk("%s is not expected here: correct the line", convert.Quote(strings.Join(args, " ")))
+		l.addRisk("%s is not expected here: correct the line", convert.Quote(strings.Join(args, " ")))
 	}
+	// A defaults section without "from" starts afresh. But one inside .if is skipped, so the previous defaults must stay in force.
+	startsAfresh := s.kind == "defaults" && from == "" && !l.insideIf
+	inherits := s.kind != "global" && !startsAfresh
 	for _, before := range slices.Backward(r.sections) {
-		if before.kind == "defaults" && (from == "" || before.name == from) && s.kind != "global" && (from != "" || s.kind != "defaults" || l.conditional) {
+		if inherits && before.kind == "defaults" && (from == "" || before.name == from) {
 			s.defaults = before
 			break
 		}
 	}
 	if from != "" && s.defaults == nil {
-		l.risk("there is no defaults section named %s before this line, so its rules are missing", convert.Quote(from))
+		l.addRisk("there is no defaults section named %s before this line, so its rules are missing", convert.Quote(from))
 	}
 	r.sections = append(r.sections, s)
 }
@@ -292,7 +298,7 @@ func (r *reader) split(text string) (words []string, comment string, unset []str
 			if missing != "" {
 				unset = append(unset, missing)
 			}
-			if strings.HasSuffix(text[i:i+n], "[*]}") { // each word of the value is one of the line
+			if strings.HasSuffix(text[i:i+n], "[*]}") { // "${NAME[*]}" expands to several words.
 				fields := strings.Fields(value)
 				for _, field := range fields[:max(len(fields)-1, 0)] {
 					word.WriteString(field)

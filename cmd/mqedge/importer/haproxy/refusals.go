@@ -8,35 +8,36 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// split divides a list of rules into the part that depends on addresses alone, and the part that needs routes, because it tests a path, a
-// host or another text. A client that passes both parts passes the list, unless there is a looser note.
+// split returns the rules for the keys allow and deny, which test only addresses, and the rules for routes, which can also test a path, a
+// host or another text. A client must pass both lists, so an accept, which skips later rules, can be in both. Where the two lists together
+// admit more than the original, split adds a note.
 func (r *ruleReader) split(list ruleList) (byAddress, byRoutes ruleList) {
 	im := r.importer
 	if !slices.ContainsFunc(list, r.needsRoutes) {
 		return list, nil
 	}
-	excepted := false // An earlier rule accepts some requests, so later ones do not apply to all of an address.
-	last := slices.IndexFunc(list, rule.decidesForAll)
+	afterRouteAccept := false // An earlier rule accepts certain requests, so later rules see only part of an address's requests.
+	lastReachable := slices.IndexFunc(list, rule.decidesForAll)
 	for i, each := range list {
 		switch {
 		case r.needsRoutes(each):
 			byRoutes = append(byRoutes, each)
-			if reached := last < 0 || i <= last; reached {
+			if reached := lastReachable < 0 || i <= lastReachable; reached {
 				im.noteInexact(each)
 			}
 			if each.accept {
-				excepted = true
-				byAddress = append(byAddress, rule{line: each.line, accept: true, condition: each.condition.possible()})
+				afterRouteAccept = true
+				byAddress = append(byAddress, rule{line: each.line, accept: true, condition: each.condition.possibleAddresses()})
 			}
-		case each.condition.routable(r.listener):
+		case each.condition.routable(r.listener): // Usually a pure address rule.
 			byAddress = append(byAddress, each)
-			if each.accept || excepted {
+			if each.accept || afterRouteAccept {
 				byRoutes = append(byRoutes, each)
 			}
 		default:
 			byAddress = append(byAddress, each)
-			about := convert.Quote(each.subject())
-			if !each.accept && excepted {
+			about := convert.Quote(each.conditionText())
+			if !each.accept && afterRouteAccept {
 				im.noteLooser(each.line, "routes cannot express %s, so clients that this rule refuses may be served", about)
 			}
 			if each.accept && slices.ContainsFunc(list[i:], func(later rule) bool { return !later.accept }) {
@@ -45,30 +46,36 @@ func (r *ruleReader) split(list ruleList) (byAddress, byRoutes ruleList) {
 			}
 		}
 	}
-	for len(byRoutes) > 0 && byRoutes[len(byRoutes)-1].accept {
+	for len(byRoutes) > 0 && byRoutes[len(byRoutes)-1].accept { // A final accept skips nothing.
 		byRoutes = byRoutes[:len(byRoutes)-1]
 	}
 	return byAddress, byRoutes
 }
 
-// needsRoutes reports whether a rule tests a text, and routes can do what it does. A refusal is no replacement for a redirect or a password.
+// needsRoutes reports whether a rule becomes routes: a path rewrite, a redirect to https, or an access rule that tests more than addresses.
+// Its condition must be routable. Other redirects and auth rules do not become routes, which could only refuse their requests.
 func (r *ruleReader) needsRoutes(each rule) bool {
-	if each.rewrites || r.redirects(each) {
+	if each.rewrites || r.isRoutableRedirect(each) {
 		return true
 	}
 	if each.action == "redirect" || each.action == "auth" || each.line.begins("tcp-request", "connection") {
 		return false
 	}
-	return each.condition.routable(r.listener) && slices.ContainsFunc(each.condition.tests(), func(t test) bool { return t.unknown != "" })
+	return each.condition.routable(r.listener) &&
+		slices.ContainsFunc(each.condition.tests(), func(t aclTest) bool { return t.nonAddressExpr != "" })
 }
 
 // decidesForAll reports whether no client gets past a rule.
 func (r rule) decidesForAll() bool {
-	return !r.rewrites && !r.limits() && r.condition.undecided().surely.Not().Empty()
+	if r.rewrites || r.hasConnLimit() {
+		return false
+	}
+	mayNotMatch := r.condition.boundsByAddress().definitely.Not()
+	return mayNotMatch.Empty()
 }
 
-// subject returns the condition of a rule as it is written.
-func (r rule) subject() string {
+// conditionText returns the condition of a rule as it is written.
+func (r rule) conditionText() string {
 	_, condition := cutCondition(r.line.words)
 	return strings.Join(condition[min(1, len(condition)):], " ")
 }
@@ -80,22 +87,24 @@ func (im *importer) noteInexact(r rule) {
 	}
 	for _, term := range r.condition.terms {
 		for _, l := range term {
-			admits := r.accept != (l.not != r.condition.unless) // A match helps a client to get in.
+			isNegated := l.negated != r.condition.unless
+			matchAdmits := r.accept && !isNegated || !r.accept && isNegated
+			looserIfWider, looserIfNarrower := matchAdmits, !matchAdmits
 			for _, t := range l.tests {
 				if t.text.matchesMore {
-					im.differs(admits, r.line, widerPatterns, t.text)
+					im.noteLooserOrStricter(looserIfWider, r.line, widerPatternsNote, t.text)
 				}
 				if t.text.spaceInSample {
-					im.differs(admits, r.line, spacedSample)
+					im.noteLooserOrStricter(looserIfWider, r.line, spaceInSampleNote)
 				}
 				if t.text.needsExactCase {
-					im.differs(!admits, r.line, casedPatterns, t.text)
+					im.noteLooserOrStricter(looserIfNarrower, r.line, exactCaseNote, t.text)
 				}
 				if t.text.inexpressible != nil {
-					im.differs(!admits, r.line, "%s", skippedNote(t.text.inexpressible...))
+					im.noteLooserOrStricter(looserIfNarrower, r.line, "%s", skippedNote(t.text.inexpressible...))
 				}
-				if t.text.oddlySpelledHost != "" && !admits {
-					im.noteStricter(r.line, oddHosts, convert.Quote(t.text.oddlySpelledHost))
+				if t.text.oddlySpelledHost != "" && !matchAdmits {
+					im.noteStricter(r.line, oddHostNote, convert.Quote(t.text.oddlySpelledHost))
 				}
 			}
 		}
@@ -103,45 +112,49 @@ func (im *importer) noteInexact(r rule) {
 }
 
 const (
-	widerPatterns = "mqedge supports only * wildcards, and %s matches more than the original expression"
-	casedPatterns = "mqedge matches paths case-sensitively, so this applies only to %s"
-	spacedSample  = "this test never matched as intended, because HAProxy reads the words after the space in its sample as values, " +
+	widerPatternsNote = "mqedge supports only * wildcards, and %s matches more than the original expression"
+	exactCaseNote     = "mqedge matches paths case-sensitively, so this applies only to %s"
+	spaceInSampleNote = "this test never matched as intended, because HAProxy reads the words after the space in its sample as values, " +
 		"but mqedge applies it: if you want that, remove the space and import again"
-	oddHosts = "HAProxy matches %s only in this spelling and never matched the usual one, but mqedge matches both"
+	oddHostNote = "HAProxy matches %s only in this spelling and never matched the usual one, but mqedge matches both"
 )
 
 // routable reports whether routes of the listener can express all tests of a condition.
 func (c condition) routable(l *configs.Listener) bool {
-	return !slices.ContainsFunc(c.tests(), func(t test) bool { return t.limit > 0 || t.unknown != "" && !t.text.isRoutableIn(l) })
+	return !slices.ContainsFunc(c.tests(), func(t aclTest) bool {
+		return t.connLimit > 0 || t.nonAddressExpr != "" && !t.text.isRoutableIn(l)
+	})
 }
 
-// possible returns a condition for the addresses that can meet c with some request.
-func (c condition) possible() condition {
-	return condition{terms: [][]literal{{{tests: []test{{from: c.undecided().perhaps}}}}}}
+// possibleAddresses returns a condition for the addresses that can meet c with some request.
+func (c condition) possibleAddresses() condition {
+	return condition{terms: [][]literal{{{tests: []aclTest{{addresses: c.boundsByAddress().possibly}}}}}}
 }
 
-// guarded returns the routes with the refusals of the lists.
-func (r *ruleReader) guarded(routes decision, lists ruleLists) decision {
+// applyRules puts access and rewrite rules in front of routes. It starts with the last rule, and wraps the routes so far in an if/else for
+// each rule: matching clients are refused, get a new path, or skip the rest of the list.
+func (r *ruleReader) applyRules(routes routeList, lists ruleLists) routeList {
 	for _, list := range slices.Backward(lists) {
-		accepted := routes
+		afterList := routes
 		for _, each := range slices.Backward(list) {
-			if !each.accept && r.needsRoutes(each) { // The other rules also decide about allow and deny.
+			// Accepts and pure address rules get no source_file: they are also in allow and deny, which would not follow the file.
+			if !each.accept && r.needsRoutes(each) {
 				each.condition = r.withSourceFiles(each.condition)
 			}
-			then, possible := accepted, true
+			ifTrue, expressible := afterList, true
 			switch {
 			case each.rewrites:
-				then, possible = routes.before(each.line)
+				ifTrue, expressible = routes.forPathsBeforeRewrite(each.line)
 			case !each.accept:
-				then = refusal()
-				then[0].redirects = r.redirects(each)
+				ifTrue = refuseAll()
+				ifTrue[0].redirects = r.isRoutableRedirect(each)
 			}
-			r.importer.noteCopied(each, "the source conditions of the routes")
-			if next, ok := each.condition.choose(r.listener, then, routes); ok && possible {
+			r.importer.noteCopiedAddresses(each, "the source conditions of the routes")
+			if next, ok := each.condition.ifElseRoutes(r.listener, ifTrue, routes); ok && expressible {
 				routes = next
 			} else {
-				r.importer.differs(!each.accept, each.line, "skipped, because routes cannot combine %s with the other rules",
-					convert.Quote(each.subject()))
+				r.importer.noteLooserOrStricter(!each.accept, each.line, "skipped, because routes cannot combine %s with the other rules",
+					convert.Quote(each.conditionText()))
 			}
 		}
 	}

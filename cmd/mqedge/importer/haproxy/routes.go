@@ -8,25 +8,30 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// leading is where a frontend sends its clients.
-type leading struct {
-	routes []routed // the last one first, since rules are read in that order
-	rest   *section // of those who take no route; nil: they are refused
+// backendChoice is the result of a frontend's use_backend and default_backend lines, before access rules apply. For example,
+//
+//	use_backend eu if { req.ssl_sni eu.example.com }
+//	default_backend main
+//
+// gives one route by sni to eu, and the catchAll main.
+type backendChoice struct {
+	reversedRoutes []backendRoute // The last route comes first, because the rules are read backwards.
+	catchAll       *section       // The backend of clients that match no route. If nil, they are refused.
 }
 
-// routed is a route, and the backend for its upstream.
-type routed struct {
+// backendRoute is a route, and the backend for its upstream.
+type backendRoute struct {
 	configs.Route
-	to *section
+	backend *section
 
 	rewrites    []*line // These change the path of its requests, in this order.
-	redirects   bool    // It does not refuse, as Refuse says, but redirects to https.
-	noWebSocket bool    // requests for a WebSocket do not take it
+	redirects   bool    // The route redirects to https. Until importRoutes writes it, Refuse is set as a placeholder.
+	noWebSocket bool    // The route is for HTTP requests other than WebSocket handshakes. See [importer.brokersFirst].
 }
 
-// reachable returns the backends of a frontend that have servers. The first is that of clients for whom there is no rule, if it has some.
-func (im *importer) reachable(f *section) []*section {
-	return slices.DeleteFunc(im.backendsOf(f), (*section).refuses)
+// usableBackends returns the enabled backends of a frontend that have server lines. The default backend comes first, if it is among them.
+func (im *importer) usableBackends(f *section) []*section {
+	return slices.DeleteFunc(im.backendsOf(f), (*section).isDisabledOrEmpty)
 }
 
 // backendsOf returns all backends that a frontend can choose.
@@ -37,85 +42,85 @@ func (im *importer) backendsOf(f *section) []*section {
 			all = append(all, b)
 		}
 	}
-	add(im.fallback(f))
-	for _, l := range f.own("use_backend") {
-		for _, name := range im.namesOf(l) {
+	add(im.defaultBackend(f))
+	for _, l := range f.ownLines("use_backend") {
+		for _, name := range im.backendNames(l) {
 			add(im.backends[name])
 		}
 	}
 	return all
 }
 
-// fallback returns where clients go for whom there is no rule, or nil.
-func (im *importer) fallback(f *section) *section {
+// defaultBackend returns the backend of clients that match no use_backend rule, or nil.
+func (im *importer) defaultBackend(f *section) *section {
 	if name := f.last("default_backend").arg(1); name != "" {
 		return im.backends[name]
 	}
-	if len(f.own("server")) > 0 || len(f.own("server-template")) > 0 {
+	if len(f.ownLines("server")) > 0 || len(f.ownLines("server-template")) > 0 {
 		return f
 	}
 	return nil
 }
 
-// lead writes the routes and the upstream of a listener.
-func (im *importer) lead(f *section, rules *ruleReader, port int) {
+// importRoutes sets the routes and the upstream of a listener. It starts with the choice of backends, puts the access rules of the backends
+// and then those of the frontend in front, and finally creates an upstream for each backend.
+func (im *importer) importRoutes(f *section, rules *ruleReader, port int) {
 	l := rules.listener
-	rules.sourceFiles = rules.allowsSourceFiles()
-	to := im.leading(f, *rules)
-	routes := to.decision()
+	rules.useSourceFiles = rules.allowsSourceFiles()
+	choice := im.readBackendChoice(f, *rules)
+	routes := choice.routeList()
 	for _, r := range routes {
-		f.ledTo[r.to] = true
+		f.chosenBackends[r.backend] = true
 	}
 	if l.Protocol == "auto" {
 		routes = im.withProtocols(routes)
 	}
-	if rules.routed {
+	if rules.backendRulesInRoutes {
 		routes = rules.withBackendRules(f, routes)
 	}
-	routes = im.changePaths(rules.guarded(routes, rules.refusals))
-	implied := to.rest == nil && !to.requiresValue() || l.Protocol == "auto"
-	if last := routes[len(routes)-1]; last.Refuse && !last.redirects && last.rewrites == nil && implied && len(routes) > 1 {
+	routes = im.changePaths(rules.applyRules(routes, rules.routeRules))
+	last := routes[len(routes)-1]
+	endsWithPlainRefusal := last.Refuse && !last.redirects && last.rewrites == nil
+	refusalIsImplied := choice.catchAll == nil && !choice.requiresValue() || l.Protocol == "auto"
+	if endsWithPlainRefusal && refusalIsImplied && len(routes) > 1 {
 		routes = routes[:len(routes)-1] // Clients without a route are refused anyway.
-	}
-	if slices.ContainsFunc(routes, func(r routed) bool { return r.redirects }) {
-		for _, r := range to.decision() { // A backend whose clients HAProxy redirects too has not lost any.
-			f.ledTo[r.to] = true
-		}
 	}
 	for _, r := range routes {
 		if r.redirects && r.Protocol != "mqtt_ws" && l.Protocol != "mqtt_ws" { // Clients of MQTT follow no redirect.
 			r.Refuse, r.Redirect = false, "https"
 		}
-		l.Routes = append(l.Routes, finalPaths(r.Route))
+		l.Routes = append(l.Routes, withExactPaths(r.Route))
 	}
-	for i, r := range routes { // when it is known whether they depend on server names
+	// Create the upstreams only now, because hashing on sni depends on whether any route makes the listener read server names.
+	for i, r := range routes {
 		if r.Refuse {
 			continue
 		}
-		as, calls := *l, rules.calls // what the endpoints speak
+		endpointView, traffic := *l, rules.traffic // A copy of the listener, with the protocol that this backend speaks.
 		switch {
-		case l.Protocol == "auto" && im.webSocket(r.to):
-			as.Protocol = "mqtt_ws"
+		case l.Protocol == "auto" && im.isWebSocketBackend(r.backend):
+			endpointView.Protocol = "mqtt_ws"
 		case l.Protocol == "auto":
-			as.Protocol = "http"
-			if r.rewrites != nil { // It may have lost the path that made it a route for HTTP.
+			endpointView.Protocol = "http"
+			if r.rewrites != nil { // The rewrite may have removed the path condition, which implied HTTP.
 				l.Routes[i].Protocol = "http"
 			}
 		case l.Protocol == "grpc":
-			calls = im.callsOf(f, r.to)
+			traffic = im.grpcKind(f, r.backend)
 		}
-		l.Routes[i].Upstream = im.use(r.to, &as, calls, port)
-		if as.Protocol == "mqtt_ws" && f.passesExtensions() && r.to.passesExtensions() {
+		l.Routes[i].Upstream = im.upstreamFor(r.backend, &endpointView, traffic, port)
+		if endpointView.Protocol == "mqtt_ws" && f.passesExtensions() && r.backend.passesExtensions() {
 			im.LoseCompression(l)
 		}
 	}
 	l.Routes = rules.withBlocklists(l.Routes)
-	useUpstream(l)
-	convert.KeepWebSockets(l)
+	simplifyCatchAll(l)
+	convert.KeepWebSockets(l) // WebSockets that match an http route must not reach a later broker.
 }
 
-// useUpstream replaces the last routes of a listener by its upstream, if they are for all clients and do nothing else.
-func useUpstream(l *configs.Listener) {
+// simplifyCatchAll replaces the last routes of a listener by its upstream, if they are for all clients and do nothing else. A listener
+// that only redirects gets protocol http and its own redirect key.
+func simplifyCatchAll(l *configs.Listener) {
 	plain := func(r configs.Route) bool {
 		return r.Upstream != "" && !r.StripPath && r.AddPath == "" && r.RequestHeaders == nil
 	}
@@ -135,53 +140,58 @@ func useUpstream(l *configs.Listener) {
 	}
 }
 
-// decision returns the routes in their final order.
-func (to leading) decision() decision {
-	d := slices.Clone(to.routes)
+// routeList returns the routes in their final order.
+func (choice backendChoice) routeList() routeList {
+	d := slices.Clone(choice.reversedRoutes)
 	slices.Reverse(d)
-	if to.rest == nil {
-		return append(d, refusal()...)
+	if choice.catchAll == nil {
+		return append(d, refuseAll()...)
 	}
-	return append(d, routed{Route: convert.AnyClient(), to: to.rest})
+	return append(d, backendRoute{Route: convert.AnyClient(), backend: choice.catchAll})
 }
 
-// leading is the inverse of [leading.decision].
-func (d decision) leading() leading {
-	to := leading{routes: slices.Clone(d[:len(d)-1]), rest: d[len(d)-1].to}
-	slices.Reverse(to.routes)
-	return to
+// backendChoice is the inverse of [backendChoice.routeList].
+func (list routeList) backendChoice() backendChoice {
+	choice := backendChoice{reversedRoutes: slices.Clone(list[:len(list)-1]), catchAll: list[len(list)-1].backend}
+	slices.Reverse(choice.reversedRoutes)
+	return choice
 }
 
-// withProtocols prepares routes for a listener with web sites and MQTT over WebSocket. It refuses MQTT without a request, as HAProxy does.
-func (im *importer) withProtocols(routes decision) decision {
+// withProtocols adds protocol conditions to the routes of an auto listener, which serves both web sites and MQTT over WebSocket. The last
+// route refuses plain MQTT, as HAProxy does.
+func (im *importer) withProtocols(routes routeList) routeList {
 	if routes[len(routes)-1].Refuse {
 		routes = routes[:len(routes)-1]
 	}
-	site := func(r routed) bool { return !r.Refuse && !im.webSocket(r.to) }
-	var all decision
+	isSite := func(r backendRoute) bool { return !r.Refuse && !im.isWebSocketBackend(r.backend) }
+	var all routeList
 	for i, r := range routes {
-		var others decision
+		var refusal routeList
+		isBroker := !r.Refuse && !isSite(r)
+		impliesHTTP := r.Host != nil || r.HostFile != "" || r.Path != nil
 		switch {
-		case site(r) && r.Host == nil && r.HostFile == "" && r.Path == nil:
+		case isSite(r) && !impliesHTTP:
 			r.Protocol = "http"
-		case !site(r) && !r.Refuse && r.Protocol == "":
-			if slices.ContainsFunc(routes[i:], site) { // HAProxy also sends other requests to the broker, so they must not reach a later site.
-				others = decision{{Route: r.Route, noWebSocket: true}}
-				others[0].Refuse = true
+		case isBroker && r.Protocol == "":
+			// HAProxy also sends the route's other requests to the broker. Refuse them, or a later site would get them.
+			if slices.ContainsFunc(routes[i:], isSite) {
+				refusal = routeList{{Route: r.Route, noWebSocket: true}}
+				refusal[0].Refuse = true
 			}
 			r.Protocol = "mqtt_ws"
 		}
-		all = append(append(all, r), others...)
+		all = append(append(all, r), refusal...)
 	}
-	return append(im.brokersFirst(all), refusal()...)
+	return append(im.brokersFirst(all), refuseAll()...)
 }
 
-// brokersFirst moves routes to brokers before those that only exclude requests for a WebSocket, which all routes for HTTP take.
-func (im *importer) brokersFirst(routes []routed) []routed {
-	var ordered []routed
+// brokersFirst moves each route to a broker ahead of the noWebSocket routes directly before it. Those routes would otherwise take its
+// clients, because a WebSocket handshake is an HTTP request too.
+func (im *importer) brokersFirst(routes []backendRoute) []backendRoute {
+	var ordered []backendRoute
 	for _, r := range routes {
 		at := len(ordered)
-		for at > 0 && ordered[at-1].noWebSocket && im.webSocket(r.to) {
+		for at > 0 && ordered[at-1].noWebSocket && im.isWebSocketBackend(r.backend) {
 			at--
 		}
 		ordered = slices.Insert(ordered, at, r)
@@ -189,192 +199,203 @@ func (im *importer) brokersFirst(routes []routed) []routed {
 	return ordered
 }
 
-// leading reads the use_backend rules from the last to the first, since a rule that excludes clients leaves them to those after it.
-func (im *importer) leading(f *section, r ruleReader) leading {
+// readBackendChoice reads the use_backend rules backwards, because the routes for a negated condition are built from the later rules.
+func (im *importer) readBackendChoice(f *section, r ruleReader) backendChoice {
 	r.section, r.hostChanged = f, r.hostChangedInFrontend
-	var fallback leading
-	if b := im.fallback(f); r.serves(b) {
-		fallback.rest = b
+	var fallback backendChoice
+	if b := im.defaultBackend(f); r.canUse(b) {
+		fallback.catchAll = b
 	} else if l := f.last("default_backend"); l != nil {
-		r.noteRefused(l, l.arg(1))
+		r.noteIfRefused(l, l.arg(1))
 	}
-	now := fallback
+	choice := fallback
 	for _, l := range slices.Backward(r.reachedBackendRules()) {
-		switch to := im.backends[l.arg(1)]; {
+		switch backend := im.backends[l.arg(1)]; {
 		case strings.Contains(l.arg(1), "%["):
-			now = r.mapped(l, now, fallback)
-		case r.serves(to): // For the others, see [ruleReader.backends].
-			now = r.useBackend(l, to, now)
+			choice = r.applyMap(l, choice, fallback)
+		case r.canUse(backend): // Otherwise an access rule from useBackendRefusals refuses the line's clients.
+			choice = r.useBackend(l, backend, choice)
 		}
 	}
-	return now
+	return choice
 }
 
-// useBackend returns where clients go if a use_backend rule precedes the later ones.
-func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
-	im, c := r.importer, r.condition(l, l.from(2))
-	if !to.hasRules() { // Rules that no client reaches today must not fail the import.
+// useBackend puts one use_backend rule in front of the later rules. If routes cannot express the rule, it adds a note and returns later.
+func (r *ruleReader) useBackend(l *line, backend *section, later backendChoice) backendChoice {
+	im, c := r.importer, r.parseCondition(l, l.from(2))
+	// A route for an empty file would bring in the backend's rules. They might fail the import, although no client reaches them yet.
+	if !backend.hasRules() {
 		c = r.withSourceFiles(c)
 	}
-	who, excludes, unclear := im.clientsOf(c, to, r.listener)
-	now := later
-	if unclear == "" {
-		now, unclear = later.with(who, to)
+	clients, excludesWebSockets, obstacle := im.clientsOf(c, backend, r.listener)
+	choice := later
+	if obstacle == "" {
+		choice, obstacle = later.prepend(clients, backend)
 	}
-	for i := len(later.routes); excludes && i < len(now.routes); i++ {
-		now.routes[i].noWebSocket = true
-	}
-	if unclear != "" && c.routable(r.listener) {
-		if d, ok := c.choose(r.listener, decision{{Route: convert.AnyClient(), to: to}}, later.decision()); ok {
-			now, unclear = d.leading(), ""
+	if excludesWebSockets {
+		firstNewRoute := len(later.reversedRoutes)
+		for i := firstNewRoute; i < len(choice.reversedRoutes); i++ {
+			choice.reversedRoutes[i].noWebSocket = true
 		}
 	}
-	if unclear == "" {
-		im.noteAssumed(l, c, to)
-		im.noteNarrower(l, c, to, later)
-		im.noteCopied(rule{condition: c}, "the source conditions of the routes")
-		return now
+	if obstacle != "" && c.routable(r.listener) {
+		if d, ok := c.ifElseRoutes(r.listener, routeList{{Route: convert.AnyClient(), backend: backend}}, later.routeList()); ok {
+			choice, obstacle = d.backendChoice(), ""
+		}
 	}
-	if later.leadsOnlyTo(to) { // The clients of the rule reach its backend without it.
+	if obstacle == "" {
+		im.noteAssumed(l, c, backend)
+		im.noteNarrower(l, c, backend, later)
+		im.noteCopiedAddresses(rule{condition: c}, "the source conditions of the routes")
+		return choice
+	}
+	if later.leadsOnlyTo(backend) { // The clients of the rule reach its backend without it.
 		return later
 	}
 	remedy := "if the rule does not protect that backend, give it a copy of this frontend on another address, and import again"
 	switch {
-	case isShare(unclear):
+	case isRandOrHashTest(obstacle):
 		remedy = "add an upstream for them, and a route with share, such as {share: 10%, upstream: NAME}, that repeats the " +
 			"other conditions of this rule and the access rules of that backend"
 	case r.section.testsProtocol(l) && im.sharesWithWebSocket(r.section):
 		remedy = "import the listener, and then give it protocol: auto, as the note about the frontend describes"
 	}
-	im.differs(later.leadsElsewhere(to) && !countsServers(unclear), l,
+	im.noteLooserOrStricter(later.leadsElsewhere(backend) && !isServerStateTest(obstacle), l,
 		"this rule depends on %s, which routes cannot express, so clients that HAProxy sends to %s %s; %s",
-		convert.Quote(unclear), convert.Quote(l.arg(1)), later.name(), remedy)
+		convert.Quote(obstacle), convert.Quote(l.arg(1)), later.describe(), remedy)
 	return later
 }
 
-// clientsOf returns for whom a condition of a rule is true that leads to a backend, and whether it excludes requests for a WebSocket.
-func (im *importer) clientsOf(c condition, to *section, l *configs.Listener) (who clients, excludes bool, unclear string) {
+// clientsOf returns the clients that meet the condition of a use_backend rule, or an obstacle: what routes cannot express, often the text
+// of a test. On an auto listener, a test for a WebSocket becomes the route's protocol.
+func (im *importer) clientsOf(
+	c condition, backend *section, l *configs.Listener,
+) (clients clientSet, excludesWebSockets bool, obstacle string) {
 	if l.Protocol != "auto" {
-		who, unclear = c.clients(l)
-		return who, false, unclear
+		clients, obstacle = c.matchingClients(l)
+		return clients, false, obstacle
 	}
 	protocol := "http"
-	if im.webSocket(to) {
+	if im.isWebSocketBackend(backend) {
 		protocol = "mqtt_ws"
 	}
-	c, only := c.ofWebSocket(protocol == "http")
-	who, unclear = c.clients(l)
+	negated := protocol == "http" // A site's rule tests for "not a WebSocket".
+	c, testsWebSocket := c.withoutWebSocketTests(negated)
+	clients, obstacle = c.matchingClients(l)
 	switch {
-	case !only:
-		return who, false, unclear
-	case who.except:
-		return who, false, "several conditions"
+	case !testsWebSocket:
+		return clients, false, obstacle
+	case clients.except:
+		return clients, false, "several conditions"
 	}
-	for i := range who.routes {
-		who.routes[i].Protocol = protocol
+	for i := range clients.routes {
+		clients.routes[i].Protocol = protocol
 	}
-	return who, protocol == "http", unclear
+	return clients, protocol == "http", obstacle
 }
 
-// noteAssumed adds notes about the tests of a route that are not exactly those of HAProxy.
-func (im *importer) noteAssumed(l *line, c condition, to *section) {
+// noteAssumed adds notes about the tests that a route only approximates, or assumes to be true because most clients pass them.
+func (im *importer) noteAssumed(l *line, c condition, backend *section) {
 	for _, t := range c.tests() {
-		switch {
+		switch hasRouteKey := t.text.key != ""; {
 		case t.text.spaceInSample:
-			im.noteLooser(l, spacedSample)
+			im.noteLooser(l, spaceInSampleNote)
 		case t.text.matchesMore:
-			im.noteLooser(l, widerPatterns, t.text)
-		case t.usual && countsServers(t.unknown):
+			im.noteLooser(l, widerPatternsNote, t.text)
+		case t.usuallyTrue && isServerStateTest(t.nonAddressExpr):
 			im.noteStricter(l,
 				"mqedge cannot route by %s and assumes that it is true; put servers that take over when others fail into the "+
-					"same upstream, with backup: true, but only if both backends have the same access rules", convert.Quote(t.unknown))
-		case t.usual && t.text.key == "":
+					"same upstream, with backup: true, but only if both backends have the same access rules", convert.Quote(t.nonAddressExpr))
+		case t.usuallyTrue && !hasRouteKey:
 			im.noteLooser(l, "mqedge cannot route by %s and assumes that it is true, so other clients reach %s too",
-				convert.Quote(t.unknown), convert.Quote(to.name))
+				convert.Quote(t.nonAddressExpr), convert.Quote(backend.name))
 		}
 	}
 }
 
 // noteNarrower adds notes about the tests of a route that miss some texts or spellings. If such a test is negated, the backend gets clients
 // that HAProxy keeps from it.
-func (im *importer) noteNarrower(l *line, c condition, to *section, later leading) {
-	if later.leadsOnlyTo(to) {
+func (im *importer) noteNarrower(l *line, c condition, backend *section, later backendChoice) {
+	if later.leadsOnlyTo(backend) {
 		return
 	}
 	for _, each := range slices.Concat(c.terms...) {
-		negated := each.not != c.unless
+		negated := each.negated != c.unless
 		for _, t := range each.tests {
 			if t.text.needsExactCase && !t.text.matchesMore { // With another spelling, a client could get around the rules of the backend.
-				im.differs(negated || to.hasRules(), l,
-					casedPatterns+": if other spellings need no protection, remove -i and import again", t.text)
+				im.noteLooserOrStricter(negated || backend.hasRules(), l,
+					exactCaseNote+": if other spellings need no protection, remove -i and import again", t.text)
 			}
 			if t.text.inexpressible != nil {
-				im.differs(negated || later.leadsElsewhere(to), l, "%s", skippedNote(t.text.inexpressible...))
+				im.noteLooserOrStricter(negated || later.leadsElsewhere(backend), l, "%s", skippedNote(t.text.inexpressible...))
 			}
 			if t.text.oddlySpelledHost != "" {
-				im.note(l, oddHosts, convert.Quote(t.text.oddlySpelledHost))
+				im.note(l, oddHostNote, convert.Quote(t.text.oddlySpelledHost))
 			}
 		}
 	}
 }
 
-// requiresValue reports whether the last route takes any value of a text. Refusing the other clients is then no oversight to warn about.
-func (to leading) requiresValue() bool {
-	if len(to.routes) == 0 {
+// requiresValue reports whether the last route has a condition such as sni: "*". Refusing clients without a value is then intended, and an
+// explicit refusal avoids a warning about them.
+func (choice backendChoice) requiresValue() bool {
+	if len(choice.reversedRoutes) == 0 {
 		return false
 	}
-	texts := textConditions(to.routes[0].Route)
+	texts := textConditions(choice.reversedRoutes[0].Route)
 	return slices.ContainsFunc(texts[:], func(t textCondition) bool { return slices.Equal(t.patterns, []string{"*"}) })
 }
 
 // leadsElsewhere reports whether some clients get another backend than b.
-func (to leading) leadsElsewhere(b *section) bool {
-	return to.rest != nil && to.rest != b || slices.ContainsFunc(to.routes, func(r routed) bool { return !r.Refuse && r.to != b })
+func (choice backendChoice) leadsElsewhere(b *section) bool {
+	return choice.catchAll != nil && choice.catchAll != b ||
+		slices.ContainsFunc(choice.reversedRoutes, func(r backendRoute) bool { return !r.Refuse && r.backend != b })
 }
 
 // leadsOnlyTo reports whether all clients get the backend b, so that the routes refuse none of them either.
-func (to leading) leadsOnlyTo(b *section) bool {
-	return !slices.ContainsFunc(to.decision(), func(r routed) bool { return r.to != b })
+func (choice backendChoice) leadsOnlyTo(b *section) bool {
+	return !slices.ContainsFunc(choice.routeList(), func(r backendRoute) bool { return r.backend != b })
 }
 
-// name returns where clients go for whom there is no route.
-func (to leading) name() string {
+// describe says, for a note, what happens to clients that are left to this choice.
+func (choice backendChoice) describe() string {
 	switch {
-	case len(to.routes) > 0:
+	case len(choice.reversedRoutes) > 0:
 		return "are routed by the later rules"
-	case to.rest == nil:
+	case choice.catchAll == nil:
 		return "are refused"
 	}
-	return "go to " + convert.Quote(to.rest.name)
+	return "go to " + convert.Quote(choice.catchAll.name)
 }
 
-// with returns where clients go if some of them, or all others, go to b.
-func (to leading) with(c clients, b *section) (now leading, unclear string) {
+// prepend puts a rule in front that sends the clients c to b.
+func (choice backendChoice) prepend(c clientSet, b *section) (result backendChoice, obstacle string) {
 	if !c.except {
 		if slices.ContainsFunc(c.routes, convert.Unconditional) {
-			return leading{rest: b}, ""
+			return backendChoice{catchAll: b}, ""
 		}
 		for _, r := range slices.Backward(c.routes) {
-			to.routes = append(to.routes, routed{Route: r, to: b})
+			choice.reversedRoutes = append(choice.reversedRoutes, backendRoute{Route: r, backend: b})
 		}
-		return to, ""
+		return choice, ""
 	}
-	if to.rest == nil {
-		return to, "a negated condition"
+	// Routes cannot negate. So b becomes the catchAll, and the former choice is narrowed to the excepted clients.
+	if choice.catchAll == nil {
+		return choice, "a negated condition"
 	}
 	for _, excepted := range c.routes {
-		now.routes = append(now.routes, routed{Route: excepted, to: to.rest})
+		result.reversedRoutes = append(result.reversedRoutes, backendRoute{Route: excepted, backend: choice.catchAll})
 	}
-	for _, r := range to.routes {
+	for _, r := range choice.reversedRoutes {
 		for _, excepted := range c.routes {
-			both, some, exact := intersect(r.Route, excepted)
-			if !exact {
-				return to, "two conditions of the same kind"
+			both, overlap, expressible := intersect(r.Route, excepted)
+			if !expressible {
+				return choice, "two conditions of the same kind"
 			}
-			if some {
-				now.routes = append(now.routes, routed{Route: both, to: r.to})
+			if overlap {
+				result.reversedRoutes = append(result.reversedRoutes, backendRoute{Route: both, backend: r.backend})
 			}
 		}
 	}
-	return leading{now.routes, b}, ""
+	return backendChoice{reversedRoutes: result.reversedRoutes, catchAll: b}, ""
 }

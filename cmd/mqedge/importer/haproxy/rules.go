@@ -13,7 +13,7 @@ type rule struct {
 	line      *line
 	action    string
 	accept    bool
-	rewrites  bool // It changes the path instead, and the later rules decide. See [ruleReader.split].
+	rewrites  bool // The rule neither accepts nor refuses, but changes the path.
 	condition condition
 }
 
@@ -23,32 +23,34 @@ type ruleList []rule
 // ruleLists are several lists, all of which must accept a client.
 type ruleLists []ruleList
 
-func (list ruleList) served(s situation) answer {
+// served returns the client addresses that the list accepts, under assumptions about everything but the address. It goes backwards, so that
+// earlier rules override later ones.
+func (list ruleList) served(assume assumptions) addressBounds {
 	served := exactly(convert.Everyone())
 	for _, r := range slices.Backward(list) {
 		if r.accept {
-			served = served.or(r.condition.holds(s))
+			served = served.or(r.condition.trueFor(assume))
 		} else if !r.rewrites {
-			served = served.and(r.condition.holds(s).not())
+			served = served.and(r.condition.trueFor(assume).not())
 		}
 	}
 	return served
 }
 
-func (all ruleLists) served(s situation) answer {
+func (all ruleLists) served(assume assumptions) addressBounds {
 	served := exactly(convert.Everyone())
 	for _, list := range all {
-		served = served.and(list.served(s))
+		served = served.and(list.served(assume))
 	}
 	return served
 }
 
-// undecided returns who is served if the tests that are not about addresses may have any result.
-func (all ruleLists) undecided() answer {
-	s := situation{open: map[string]bool{}}
+// servedByAddress is like served, but lets each test that is not about addresses have any result.
+func (all ruleLists) servedByAddress() addressBounds {
+	s := assumptions{undecided: map[string]bool{}}
 	for _, r := range slices.Concat(all...) {
-		for _, text := range r.unknown() {
-			s.open[text] = true
+		for _, text := range r.nonAddressExprs() {
+			s.undecided[text] = true
 		}
 	}
 	return all.served(s)
@@ -59,45 +61,48 @@ type ruleReader struct {
 	importer *importer
 	listener *configs.Listener
 	frontend *section
-	binds    []bind   // Those of the listener.
-	section  *section // the section whose ACLs apply
-	calls    callKind
-	routed   bool // routes choose between backends, or see another path than a backend does, so the rules of a backend are not for all clients
-	shared   bool // The frontend has both gRPC and other requests, and this reader is for one of them.
+	binds    []bind   // The listener's bind lines.
+	section  *section // The section whose ACLs apply.
+	traffic  trafficKind
+	// backendRulesInRoutes is set if there are several backends, or if a backend rewrites paths. A backend's rules then cannot be merged
+	// with the frontend's.
+	backendRulesInRoutes bool
+	sharedWithGRPC       bool // The frontend has both gRPC and other requests, and this reader is for one of them.
 
-	senders    convert.Addresses            // peers that must send a PROXY header
-	tracked    map[string]convert.Addresses // clients whose connections are counted by address, by counter
-	other      map[string]bool              // counters with another key
-	secondPass bool                         // all rules were read once, so tracked is complete
-	changed    bool                         // src is not the address of the client any more
-	peers      ruleLists                    // the rules about connections
-	earlyRules ruleLists                    // The session and content rules, which see the peer before a header can name another client.
-	admitted   convert.Addresses            // These clients pass allow, deny and their files.
-	forwarders convert.Addresses            // peers whose requests name the client
+	proxySenders           convert.Addresses            // The peers that must send a PROXY header.
+	tracked                map[string]convert.Addresses // For each counter, such as sc0, the clients that "track-sc0 src" counts.
+	nonAddressCounters     map[string]bool              // The counters that track something other than src.
+	secondPass             bool                         // All rules were read once, so tracked is complete.
+	afterUnsupportedSetSrc bool                         // A set-src rule that mqedge cannot follow has replaced src.
+	connectionRules        ruleLists                    // The "tcp-request connection" rules.
+	sessionAndContentRules ruleLists                    // These run before an HTTP header can replace src.
+	admitted               convert.Addresses            // The clients that the listener's address lists admit.
+	forwarders             convert.Addresses            // The peers whose X-Forwarded-For or Forwarded header a set-src rule trusts.
 
-	refusals    ruleLists         // The rules that need routes.
-	blocklists  []string          // Files of addresses that routes refuse, because a listener has only one deny_file.
-	sourceFiles bool              // See [ruleReader.allowsSourceFiles].
-	headers     map[string]string // The request headers that the rules set or remove.
-	hostChanged bool              // Later rules see another Host header than routes do.
+	routeRules     ruleLists         // The rules that become routes. See [ruleReader.split].
+	blocklists     []string          // Files of addresses that routes refuse, because a listener has only one deny_file.
+	useSourceFiles bool              // Routes may name empty files of addresses in source_file.
+	headers        map[string]string // The request headers that the rules set or remove.
+	hostChanged    bool              // Later rules see another Host header than routes do.
 
-	hostChangedInFrontend bool // That was so before use_backend.
+	hostChangedInFrontend bool // The value of hostChanged after the frontend's rules.
 }
 
-func (im *importer) newRuleReader(f *section, binds []bind, l *configs.Listener, calls callKind) *ruleReader {
-	backends := im.reachable(f)
-	rewrites := slices.ContainsFunc(backends, func(b *section) bool { return b != f && slices.ContainsFunc(b.lines, changesRequests) })
+func (im *importer) newRuleReader(f *section, binds []bind, l *configs.Listener, traffic trafficKind) *ruleReader {
+	backends := im.usableBackends(f)
+	backendRewrites := slices.ContainsFunc(backends, func(b *section) bool { return b != f && slices.ContainsFunc(b.lines, changesRequests) })
 	return &ruleReader{
-		importer: im, listener: l, frontend: f, binds: binds, tracked: map[string]convert.Addresses{}, other: map[string]bool{},
-		calls: calls, routed: len(backends) > 1 || rewrites, headers: map[string]string{}, shared: im.sharesWithCalls(f),
+		importer: im, listener: l, frontend: f, binds: binds, tracked: map[string]convert.Addresses{}, nonAddressCounters: map[string]bool{},
+		traffic: traffic, backendRulesInRoutes: len(backends) > 1 || backendRewrites, headers: map[string]string{},
+		sharedWithGRPC: im.sharesWithGRPC(f),
 	}
 }
 
-// list parses the rules of a section that begin with words, after which the action follows. Those of its defaults come first.
-func (r *ruleReader) list(s *section, words ...string) ruleList {
+// parseRules parses the rules of a section that begin with words, such as "tcp-request content". Rules from defaults come first.
+func (r *ruleReader) parseRules(s *section, words ...string) ruleList {
 	var list ruleList
 	if s.defaults != nil {
-		list = r.list(s.defaults, words...)
+		list = r.parseRules(s.defaults, words...)
 	}
 	for _, l := range s.lines {
 		if !l.begins(words...) || len(l.words) == len(words) {
@@ -109,61 +114,64 @@ func (r *ruleReader) list(s *section, words ...string) ruleList {
 			action = "redirect"
 		}
 		args, condition := cutCondition(rest)
-		decides := rule{line: l, action: action}
+		parsed := rule{line: l, action: action}
 		switch action {
 		case "accept", "allow":
-			decides.accept = true
+			parsed.accept = true
 		case "reject", "deny", "silent-drop", "tarpit", "auth", "redirect", "return", "use-service":
 		case "set-path", "replace-path":
-			decides.condition, decides.rewrites = r.condition(l, condition), true
-			if rewriteOf(l) != nil && readsRequests(r.listener) && decides.condition.routable(r.listener) {
-				list = append(list, decides)
+			parsed.condition, parsed.rewrites = r.parseCondition(l, condition), true
+			if rewriteOf(l) != nil && readsRequests(r.listener) && parsed.condition.routable(r.listener) {
+				list = append(list, parsed)
 			} else {
 				r.importer.noteLooser(l, "mqedge cannot change the path in this way, so clients can reach other paths of the endpoints")
 			}
 			continue
 		default:
-			r.sideRule(list, l, action, args, condition)
+			r.parseSideEffect(list, l, action, args, condition)
 			continue
 		}
-		decides.condition = r.condition(l, condition)
-		if !r.answersHealth(action, args, decides.condition) {
-			list = append(list, decides)
+		parsed.condition = r.parseCondition(l, condition)
+		if isHealthCheck := r.importAsHealthPath(action, args, parsed.condition); !isHealthCheck {
+			list = append(list, parsed)
 		}
 	}
 	return list
 }
 
-// sideRule parses a rule that neither accepts nor refuses. It applies to clients for whom no earlier rule has decided.
-func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, condition []string) {
+// parseSideEffect parses a rule that neither accepts nor refuses. It applies to clients for whom no earlier rule has decided.
+// [importer.classify] has the notes for other actions.
+func (r *ruleReader) parseSideEffect(earlier ruleList, l *line, action string, args, condition []string) {
+	var ordinaryClient assumptions
 	reached := convert.Everyone()
-	for _, b := range before {
+	for _, b := range earlier {
 		if !b.rewrites {
-			reached = reached.Without(b.condition.holds(situation{}).surely)
+			reached = reached.Without(b.condition.trueFor(ordinaryClient).definitely)
 		}
 	}
 	counter, tracks := strings.CutPrefix(action, "track-")
 	switch {
-	case tracks && at(args, 0) == "src":
-		counts := rule{line: l, condition: r.condition(l, condition)}
-		r.importer.noteCopied(counts, "the limits of the listener")
-		r.tracked[counter] = r.tracked[counter].Or(reached.And(counts.condition.holds(situation{}).surely))
+	case tracks && wordAt(args, 0) == "src":
+		trackRule := rule{line: l, condition: r.parseCondition(l, condition)}
+		r.importer.noteCopiedAddresses(trackRule, "the limits of the listener")
+		r.tracked[counter] = r.tracked[counter].Or(reached.And(trackRule.condition.trueFor(ordinaryClient).definitely))
 	case tracks:
-		r.other[counter] = true
+		r.nonAddressCounters[counter] = true
 	case action == "expect-proxy":
-		sends := rule{line: l, condition: r.condition(l, condition)}
-		r.importer.noteCopied(sends, "proxy_protocol.trust")
-		r.senders = r.senders.Or(reached.And(sends.condition.holds(situation{}).surely))
-		if about := sends.unknown(); about != nil {
+		expectProxyRule := rule{line: l, condition: r.parseCondition(l, condition)}
+		r.importer.noteCopiedAddresses(expectProxyRule, "proxy_protocol.trust")
+		r.proxySenders = r.proxySenders.Or(reached.And(expectProxyRule.condition.trueFor(ordinaryClient).definitely))
+		if about := expectProxyRule.nonAddressExprs(); about != nil {
 			r.importer.noteLooser(l, "which peers send a PROXY header depends on %s, which mqedge cannot check: "+
 				"list these peers in proxy_protocol.trust", convert.Quote(strings.Join(about, ", ")))
 		}
 	case action == "set-header" || action == "add-header" || action == "del-header":
-		r.headerRule(before, l, args, r.condition(l, condition))
-	case action != "set-src": // The table decides about all other actions.
-	case l.words[0] == "http-request" && r.forwards(before, l, args, condition):
-	default:
-		r.changed = true
+		r.headerRule(earlier, l, args, r.parseCondition(l, condition))
+	case action == "set-src":
+		if imported := l.words[0] == "http-request" && r.importSetSrc(earlier, l, args, condition); imported {
+			return
+		}
+		r.afterUnsupportedSetSrc = true
 		r.importer.noteLooser(l, "mqedge cannot replace the client's address in this way, so rules and endpoints see the peer's address")
 	}
 }

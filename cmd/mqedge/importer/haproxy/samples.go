@@ -66,7 +66,7 @@ func (l *line) samples() (names []string) {
 	case l.isRule():
 		for i, word := range args {
 			if action, _, _ := strings.Cut(word, "("); action == "set-var" || action == "set-src" || strings.HasPrefix(action, "track-sc") {
-				expressions = append(expressions, at(args, i+1))
+				expressions = append(expressions, wordAt(args, i+1))
 			}
 			for _, m := range formatted.FindAllStringSubmatch(word, -1) {
 				expressions = append(expressions, m[1])

@@ -7,23 +7,23 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// under returns the lines of a section that begin with words, followed by those of its defaults.
-func (s *section) under(words ...string) []*line {
+// allLines returns the lines of a section that begin with words, followed by those of its defaults.
+func (s *section) allLines(words ...string) []*line {
 	var found []*line
 	for at := s; at != nil; at = at.defaults {
-		found = append(found, at.own(words...)...)
+		found = append(found, at.ownLines(words...)...)
 	}
 	return found
 }
 
-// own is under without the defaults.
-func (s *section) own(words ...string) []*line {
+// ownLines is like allLines, but ignores the defaults.
+func (s *section) ownLines(words ...string) []*line {
 	return slicesx.Filter(s.lines, func(l *line) bool { return l.begins(words...) })
 }
 
 // last returns the effective line of those that begin with words: the last one of the section, or else of its defaults.
 func (s *section) last(words ...string) *line {
-	if own := s.own(words...); own != nil {
+	if own := s.ownLines(words...); own != nil {
 		return own[len(own)-1]
 	}
 	if s.defaults != nil {
@@ -32,8 +32,8 @@ func (s *section) last(words ...string) *line {
 	return nil
 }
 
-// on reports whether an option is set.
-func (s *section) on(option string) bool {
+// hasOption reports whether an option is set.
+func (s *section) hasOption(option string) bool {
 	for at := s; at != nil; at = at.defaults {
 		for _, l := range slices.Backward(at.lines) {
 			switch {
@@ -64,8 +64,8 @@ func (l *line) begins(words ...string) bool {
 
 func (l *line) text() string { return strings.Join(l.words, " ") }
 
-// refuses reports whether a backend has no server or is disabled. Such a backend is used to refuse clients.
-func (s *section) refuses() bool {
+// isDisabledOrEmpty reports whether a backend has no server or is disabled. Such a backend is used to refuse clients.
+func (s *section) isDisabledOrEmpty() bool {
 	return s != nil && (s.disabled() || !slices.ContainsFunc(s.lines, func(l *line) bool { return l.words[0] == "server" || l.words[0] == "server-template" }))
 }
 
@@ -80,34 +80,37 @@ func (s *section) disabled() bool {
 	return false
 }
 
-// statistics reports whether the section only shows HAProxy's statistics. stats in defaults is for every section, and has no effect on streams.
-func (s *section) statistics() bool {
+// isStatisticsPage reports whether the section only shows HAProxy's statistics. Any section can inherit stats from defaults, so it must
+// also have mode http and no other purpose.
+func (s *section) isStatisticsPage() bool {
 	shows := s.last("stats", "enable") != nil || s.last("stats", "uri") != nil
-	return shows && s.http() && !s.redirects() && len(s.own("server")) == 0 && s.last("default_backend") == nil && len(s.own("use_backend")) == 0
+	return shows && s.http() && !s.redirects() &&
+		len(s.ownLines("server")) == 0 && s.last("default_backend") == nil && len(s.ownLines("use_backend")) == 0
 }
 
-// followsPort reports whether a server has no port of its own. HAProxy then takes the one that the client has connected to.
-func (s *section) followsPort() bool {
-	return slices.ContainsFunc(s.own("server"), func(l *line) bool {
-		_, whole := serverAddress(l.arg(2), 0)
-		_, withPort := serverAddress(l.arg(2), 1)
-		return !whole && withPort
+// hasServerWithoutPort reports whether a server has no port of its own. HAProxy then takes the one that the client has connected to.
+func (s *section) hasServerWithoutPort() bool {
+	return slices.ContainsFunc(s.ownLines("server"), func(l *line) bool {
+		_, hasPort := serverAddress(l.arg(2), noDefaultPort)
+		_, validWithPort := serverAddress(l.arg(2), dummyDefaultPort)
+		return !hasPort && validWithPort
 	})
 }
 
 // redirects reports whether the section answers requests with another address.
 func (s *section) redirects() bool {
-	return s.http() && (s.own("redirect") != nil || s.own("http-request", "redirect") != nil)
+	return s.http() && (s.ownLines("redirect") != nil || s.ownLines("http-request", "redirect") != nil)
 }
 
 func (s *section) http() bool { return s.last("mode").arg(1) == "http" }
 
 // protectsStatistics reports whether the section shows statistics or metrics, and has a password or access rules.
 func (s *section) protectsStatistics() bool {
-	shows := s.own("stats", "enable") != nil || s.own("stats", "uri") != nil || s.own("http-request", "use-service", "prometheus-exporter") != nil
+	shows := s.ownLines("stats", "enable") != nil || s.ownLines("stats", "uri") != nil ||
+		s.ownLines("http-request", "use-service", "prometheus-exporter") != nil
 	hasRules := slices.ContainsFunc(s.lines, func(l *line) bool {
 		refuses := slices.Contains(l.words, "deny") || slices.Contains(l.words, "reject") || slices.Contains(l.words, "auth")
 		return refuses && (l.isRule() || l.begins("stats"))
 	})
-	return s.own("stats", "auth") != nil || shows && (hasRules || s.last("stats", "auth") != nil)
+	return s.ownLines("stats", "auth") != nil || shows && (hasRules || s.last("stats", "auth") != nil)
 }

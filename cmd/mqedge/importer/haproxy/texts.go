@@ -38,7 +38,7 @@ type textTest struct {
 	// "path /a*b" matches a literal asterisk in HAProxy.
 	inexpressible []string
 
-	spaceInSample    bool         // A space within the sample makes HAProxy misread the test. See [changedBySpace].
+	spaceInSample    bool         // A space within the sample makes HAProxy misread the test. See [misreadAfterSpace].
 	oddlySpelledHost string       // A host name that HAProxy matches only in an unusual spelling. See [comparison.oddSpelling].
 	unmatched        []unmatched  // The values that never match in HAProxy, such as *.example.com, where * is not a wildcard.
 	copied           []copiedFile // The files whose lines were copied into patterns, because mqedge would read them differently.
@@ -155,7 +155,7 @@ func (c *comparison) readFlags(words []string) (files []nameFile, values []strin
 // names.lst", but not of "req.ssl_sni -m end -f names.lst" or of "path -f paths.lst".
 func (c comparison) supportsFiles() bool {
 	comparesWholeText := c.method == "str"
-	routesCanHandleCase := c.ofHosts() || !c.anyCase() // Routes ignore the case of host names, but of no other text.
+	routesCanHandleCase := c.comparesHostNames() || !c.anyCase() // Routes ignore the case of host names, but of no other text.
 	return comparesWholeText && c.key != "path" && routesCanHandleCase
 }
 
@@ -226,14 +226,14 @@ func (r *ruleReader) textKey(subject string) string {
 		// from the TLS handshake, which HAProxy's test never sees.
 		return "sni"
 	case mqttSample.MatchString(subject):
-		return hashKey(subject)
+		return configKeyOf(subject)
 	}
 	return ""
 }
 
-// isPattern reports whether a pattern is a usable value for the condition key of a route. For example, a pattern for host cannot have a
-// port, as "example.com:8083" does.
-func isPattern(key, pattern string) bool {
+// isValidRouteValue reports whether a pattern is a usable value for the condition key of a route. For example, a pattern for host cannot
+// have a port, as "example.com:8083" does.
+func isValidRouteValue(key, pattern string) bool {
 	switch {
 	case pattern == "" || strings.ContainsFunc(pattern, convert.Control):
 		return false

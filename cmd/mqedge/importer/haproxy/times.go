@@ -27,13 +27,13 @@ func parseTime(text string) (time.Duration, bool) {
 	units := map[string]time.Duration{
 		"us": time.Microsecond, "ms": time.Millisecond, "": time.Millisecond, "s": time.Second, "m": time.Minute, "h": time.Hour, "d": 24 * time.Hour,
 	}
-	const most = 10 * 365 * 24 * time.Hour
+	const maxTime = 10 * 365 * 24 * time.Hour
 	m := timeText.FindStringSubmatch(text)
 	if m == nil {
 		return 0, false
 	}
 	n, _ := strconv.ParseInt(m[1], 10, 64)
-	if time.Duration(n) > most/units[m[2]] {
+	if time.Duration(n) > maxTime/units[m[2]] {
 		return 0, false
 	}
 	return time.Duration(n) * units[m[2]], true
@@ -56,22 +56,23 @@ func (im *importer) timeout(s *section, name string) (time.Duration, *line) {
 	return t, l
 }
 
-// listenerTimes imports the timeouts for clients.
-func (im *importer) listenerTimes(f, b *section, from bind, l *configs.Listener, comments map[string]string) {
-	client, clientLine := im.timeout(f, "client")
-	server, serverLine := im.timeout(b, "server")
-	tunnel, tunnelLine := im.timeout(b, "tunnel")
+// listenerTimeouts imports the timeouts for clients.
+func (im *importer) listenerTimeouts(frontend, backend *section, first bind, l *configs.Listener, comments map[string]string) {
+	client, clientLine := im.timeout(frontend, "client")
+	server, serverLine := im.timeout(backend, "server")
+	tunnel, tunnelLine := im.timeout(backend, "tunnel")
 	if l.TLS != nil && client > 0 {
 		l.HandshakeTimeout = min(client, time.Minute)
 		comments[".handshake_timeout"] = "from timeout client, at most 60s"
 	}
 	if l.Protocol != "grpc" {
-		idle, from := client, clientLine
+		idle, idleLine := client, clientLine
+		serverIsShorter := server > 0 && (client == 0 || server < client)
 		switch {
 		case tunnel > 0:
-			idle, from = tunnel, tunnelLine
-		case l.Protocol != "http" && server > 0 && (client == 0 || server < client): // see response_timeout
-			idle, from = server, serverLine
+			idle, idleLine = tunnel, tunnelLine
+		case serverIsShorter && l.Protocol != "http": // For http, timeout server becomes the upstream's response_timeout.
+			idle, idleLine = server, serverLine
 			if client > 0 {
 				im.noteStricter(serverLine,
 					"mqedge has a single idle_timeout for both directions, so it uses this timeout, which is shorter "+
@@ -79,23 +80,23 @@ func (im *importer) listenerTimes(f, b *section, from bind, l *configs.Listener,
 			}
 		}
 		l.IdleTimeout, comments[".idle_timeout"] = noLimit, "HAProxy has no limit here"
-		if from != nil {
-			l.IdleTimeout, comments[".idle_timeout"] = idle, im.Origin(from.place())
+		if idleLine != nil {
+			l.IdleTimeout, comments[".idle_timeout"] = idle, im.Origin(idleLine.place())
 		}
 		if l.Protocol != "tcp" && l.Protocol != "http" {
 			comments[".idle_timeout"] += ", for clients without keepalive"
 		}
 	}
-	if inspect := f.last("tcp-request", "inspect-delay"); inspect != nil && l.Protocol == "mqtt" {
+	if inspect := frontend.last("tcp-request", "inspect-delay"); inspect != nil && l.Protocol == "mqtt" {
 		if t, ok := parseTime(inspect.arg(2)); ok && t >= time.Millisecond {
 			l.MQTT.ConnectTimeout = t
 		}
 	}
-	if f.on("clitcpka") || f.on("tcpka") {
-		l.TCP.SetKeepAlive(im.probes(f, "clitcpka-idle"))
+	if frontend.hasOption("clitcpka") || frontend.hasOption("tcpka") {
+		l.TCP.SetKeepAlive(im.keepAliveIdle(frontend, "clitcpka-idle"))
 	}
-	if from.like.userTimeout > 0 {
-		l.TCP.UserTimeout = userTimeout(from.like.userTimeout)
+	if first.settings.userTimeout > 0 {
+		l.TCP.UserTimeout = userTimeout(first.settings.userTimeout)
 	}
 }
 
@@ -104,26 +105,27 @@ func userTimeout(t time.Duration) time.Duration {
 	return min(max(t, time.Second), 24*time.Hour)
 }
 
-// probes returns the idle time after which the kernel probes, which is configured or the kernel's default.
-func (im *importer) probes(s *section, name string) time.Duration {
+// keepAliveIdle returns the idle time before the first TCP keepalive probe, from the line with this name or else the kernel's default.
+func (im *importer) keepAliveIdle(s *section, name string) time.Duration {
 	const kernelKeepAlive = 2 * time.Hour
+	const maxKeepAlive = 9 * time.Hour // The maximum of tcp.keepalive.
 	if l := s.last(name); l != nil {
 		if t, ok := parseSeconds(l.arg(1)); ok && t >= time.Second {
-			return min(t.Truncate(time.Second), 9*time.Hour)
+			return min(t.Truncate(time.Second), maxKeepAlive)
 		}
 	}
 	return kernelKeepAlive
 }
 
-// rate imports a limit for new connections.
-func (im *importer) rate(f *section, l *configs.Listener) {
+// connectRate imports a limit for new connections.
+func (im *importer) connectRate(f *section, l *configs.Listener) {
 	limit := f.last("rate-limit", "sessions")
 	if limit == nil {
 		return
 	}
 	n, ok := convert.Number(limit.arg(2))
 	if !ok {
-		limit.risk("%s is not a number, so there is no limit", convert.Quote(limit.arg(2)))
+		limit.addRisk("%s is not a number, so there is no limit", convert.Quote(limit.arg(2)))
 	}
 	if !ok || n == 0 {
 		return
@@ -133,7 +135,7 @@ func (im *importer) rate(f *section, l *configs.Listener) {
 		"HAProxy leaves clients over this rate in the socket's backlog, but mqedge queues them, fairly between networks, "+
 			"and refuses them if the queue is full")
 	if l.Unlimited != nil {
-		im.lost(limit, "rate-limit for some clients",
+		im.noteLost(limit, "rate-limit for some clients",
 			"HAProxy applies this rate to all clients, but mqedge exempts %s, because unlimited covers both "+
 				"max_connections_per_ip and connect_rate", convert.From(l.Unlimited...))
 	}

@@ -19,32 +19,32 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 	auth := "none"
 	for _, w := range words {
 		switch w.name {
-		case "default-crt": // for clients that name no known server, which get the first one here
+		case "default-crt": // It goes first, because mqedge sends its first certificate if no server name matches.
 			others := t.Certificates
-			t.Certificates = append(im.certificates(b.from, w.value), others...)
+			t.Certificates = append(im.certificates(b.line, w.value), others...)
 		case "crt":
-			t.Certificates = append(t.Certificates, im.certificates(b.from, w.value)...)
+			t.Certificates = append(t.Certificates, im.certificates(b.line, w.value)...)
 		case "crt-list":
 			t.Certificates = append(t.Certificates, im.certificateList(b, w.value)...)
 		case "ca-file":
-			t.ClientCAFile = im.caFile(b.from, w.value)
+			t.ClientCAFile = im.caFile(b.line, w.value)
 		case "crl-file":
-			t.ClientCRLFile = im.pem(w.value, "ca-base")
+			t.ClientCRLFile = im.resolvePath(w.value, "ca-base")
 		case "verify":
 			auth = w.value
 		case "alpn":
-			t.ALPN = protocols(w.value)
+			t.ALPN = alpnProtocols(w.value)
 		}
 	}
-	im.versions(b.from, words, &t)
+	im.tlsVersions(b.line, words, &t)
 	if t.Certificates == nil {
 		return nil, "it has no certificate that mqedge can use: name a PEM file in crt, and import again"
 	}
 	for _, certificate := range t.Certificates {
-		im.NoteRenewal(b.from.place(), certificate.CertFile)
+		im.NoteRenewal(b.line.place(), certificate.CertFile)
 	}
-	comments[".tls"] = im.Origin(b.from.place())
-	im.ApplyOpenSSL(im.openSSL(b.from, words), &t, comments)
+	comments[".tls"] = im.Origin(b.line.place())
+	im.ApplyOpenSSL(im.openSSL(b.line, words), &t, comments)
 	switch auth {
 	case "required":
 		t.ClientAuth = "require"
@@ -58,15 +58,15 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 	}
 	needsCRLs := !b.ignoresMissingCRL("crt-ignore-err") || !b.ignoresMissingCRL("ca-ignore-err")
 	if missing := im.MissingCRL(&t); missing != "" && needsCRLs {
-		im.noteLooser(b.from, "%s", missing)
+		im.noteLooser(b.line, "%s", missing)
 	}
 	return &t, ""
 }
 
 // ignoresMissingCRL reports whether an option of a bind line lists OpenSSL's error for a CA without a CRL.
 func (b bind) ignoresMissingCRL(option string) bool {
-	i := slices.Index(b.from.words, option)
-	return i >= 0 && slices.ContainsFunc(strings.Split(b.from.arg(i+1), ","), func(id string) bool {
+	i := slices.Index(b.line.words, option)
+	return i >= 0 && slices.ContainsFunc(strings.Split(b.line.arg(i+1), ","), func(id string) bool {
 		return id == "all" || id == "3" || id == "X509_V_ERR_UNABLE_TO_GET_CRL"
 	})
 }
@@ -74,13 +74,13 @@ func (b bind) ignoresMissingCRL(option string) bool {
 // defaultBindOptions returns the options in global for all bind lines.
 func (im *importer) defaultBindOptions() []parameter {
 	var all []parameter
-	for _, l := range im.global.own("ssl-default-bind-options") {
+	for _, l := range im.global.ownLines("ssl-default-bind-options") {
 		all = append(all, im.keywords.parameters("bind", l.from(1))...)
 	}
 	return all
 }
 
-func protocols(list string) []string {
+func alpnProtocols(list string) []string {
 	var names []string
 	for name := range strings.SplitSeq(list, ",") {
 		if name != "" && len(name) <= 255 && !strings.ContainsFunc(name, func(c rune) bool { return c < ' ' || c > '~' }) {
@@ -90,9 +90,9 @@ func protocols(list string) []string {
 	return names
 }
 
-// pem returns the path of a file. A relative one starts from a directory in global.
-func (im *importer) pem(name, base string) string {
-	if l := im.global.last(base); l != nil && !filepath.IsAbs(name) {
+// resolvePath returns the absolute path of a file. A relative name starts from the global ca-base or crt-base, if that is set.
+func (im *importer) resolvePath(name, baseKeyword string) string {
+	if l := im.global.last(baseKeyword); l != nil && !filepath.IsAbs(name) {
 		name = filepath.Join(l.arg(1), name)
 	}
 	return im.File(name)
@@ -111,7 +111,7 @@ func (im *importer) caFile(from *line, name string) string {
 		im.noteStricter(from, "ca-file %s is not a file: mqedge needs the path of a PEM file with the CAs", convert.Quote(name))
 		return ""
 	}
-	file := im.pem(name, "ca-base")
+	file := im.resolvePath(name, "ca-base")
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		im.noteStricter(from, "ca-file %s is a directory: concatenate only the files that HAProxy loads (*.pem, *.crt, *.cer), "+
 			"name the result in ca-file, and import again", convert.Quote(name))
@@ -130,27 +130,27 @@ func (im *importer) certificates(from *line, name string) []configs.Certificate 
 		im.noteStricter(from, "crt %s is left out, because it is not a file", convert.Quote(name))
 		return nil
 	}
-	path := im.pem(name, "crt-base")
+	path := im.resolvePath(name, "crt-base")
 	info, err := os.Stat(path)
 	if err != nil {
 		var found []configs.Certificate
 		for _, kind := range []string{".rsa", ".ecdsa", ".dsa"} { // HAProxy's bundles
 			if _, err := os.Stat(path + kind); err == nil {
-				found = append(found, pair(path+kind))
+				found = append(found, keyPair(path+kind))
 			}
 		}
 		if found != nil {
 			return found
 		}
-		return []configs.Certificate{pair(path)}
+		return []configs.Certificate{keyPair(path)}
 	}
 	if !info.IsDir() {
-		return []configs.Certificate{pair(path)}
+		return []configs.Certificate{keyPair(path)}
 	}
-	return im.directory(from, path)
+	return im.certificatesIn(from, path)
 }
 
-func (im *importer) directory(from *line, dir string) []configs.Certificate {
+func (im *importer) certificatesIn(from *line, dir string) []configs.Certificate {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		im.noteStricter(from, "crt: cannot read the directory %s: list its certificates in tls.certificates", convert.Quote(dir))
@@ -158,32 +158,32 @@ func (im *importer) directory(from *line, dir string) []configs.Certificate {
 	}
 	var found []configs.Certificate
 	for _, e := range entries {
-		beside := slices.Contains([]string{".key", ".ocsp", ".issuer", ".sctl"}, filepath.Ext(e.Name()))
-		if e.IsDir() || strings.HasPrefix(e.Name(), ".") || beside {
+		isCompanionFile := slices.Contains([]string{".key", ".ocsp", ".issuer", ".sctl"}, filepath.Ext(e.Name()))
+		if e.IsDir() || strings.HasPrefix(e.Name(), ".") || isCompanionFile {
 			continue
 		}
 		if strings.ContainsFunc(e.Name(), convert.Control) {
 			im.noteStricter(from, unusablePath, convert.Quote(e.Name()))
 			continue
 		}
-		found = append(found, pair(filepath.Join(dir, e.Name())))
+		found = append(found, keyPair(filepath.Join(dir, e.Name())))
 	}
 	im.note(from, "crt %s is a directory, so its present files are listed in tls.certificates; mqedge loads renewed files automatically, "+
 		"but you must add new files to the list", convert.Quote(dir))
 	return found
 }
 
-// pair returns the certificate of a file, whose key is in the same file, or in one beside it.
-func pair(file string) configs.Certificate {
+// keyPair returns the certificate of a file, whose key is in the same file, or in one beside it.
+func keyPair(file string) configs.Certificate {
 	c := configs.DefaultCertificate()
 	c.CertFile = file
 	c.KeyFile = file
-	for _, beside := range []string{file + ".key", strings.TrimSuffix(file, filepath.Ext(file)) + ".key"} {
+	for _, keyFile := range []string{file + ".key", strings.TrimSuffix(file, filepath.Ext(file)) + ".key"} {
 		if data, err := os.ReadFile(file); err == nil && strings.Contains(string(data), "PRIVATE KEY") {
 			break
 		}
-		if _, err := os.Stat(beside); err == nil {
-			c.KeyFile = beside
+		if _, err := os.Stat(keyFile); err == nil {
+			c.KeyFile = keyFile
 			break
 		}
 	}
@@ -192,10 +192,10 @@ func pair(file string) configs.Certificate {
 
 // certificateList reads a crt-list. Its lines have a file, options in brackets, and names.
 func (im *importer) certificateList(b bind, name string) []configs.Certificate {
-	file := im.pem(name, "crt-base")
+	file := im.resolvePath(name, "crt-base")
 	data, err := contents(file)
 	if err != nil {
-		im.noteLooser(b.from, "crt-list: cannot read %s, whose options may require client certificates: "+
+		im.noteLooser(b.line, "crt-list: cannot read %s, whose options may require client certificates: "+
 			"run the import on a host that has this file", convert.Quote(file))
 		return nil
 	}
@@ -209,12 +209,12 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 			continue
 		}
 		if strings.ContainsFunc(words[0], convert.Control) {
-			im.noteStricter(b.from, unusablePath, convert.Quote(words[0]))
+			im.noteStricter(b.line, unusablePath, convert.Quote(words[0]))
 			continue
 		}
-		found = append(found, pair(im.pem(words[0], "crt-base")))
+		found = append(found, keyPair(im.resolvePath(words[0], "crt-base")))
 		if len(words) > 1 || hasOptions {
-			im.lost(b.from, "crt-list filters", "crt-list: the SNI filters and options in %s are skipped; mqedge selects a certificate "+
+			im.noteLost(b.line, "crt-list filters", "crt-list: the SNI filters and options in %s are skipped; mqedge selects a certificate "+
 				"by the names that it contains, so a client may get a different one than before", convert.Quote(name))
 		}
 		for _, p := range im.keywords.parameters("crt-list", strings.Fields(options)) {
@@ -222,19 +222,20 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 			switch {
 			case p.class != risky || same:
 			case p.name == "verify" && p.value == "none":
-				im.noteStricter(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
+				im.noteStricter(b.line, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
 			default:
-				im.noteLooser(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
+				im.noteLooser(b.line, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
 			}
 		}
 	}
 	return found
 }
 
-// versions imports the enabled versions of TLS.
-func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
+// tlsVersions imports the enabled versions of TLS.
+func (im *importer) tlsVersions(from *line, words []parameter, t *configs.TLS) {
 	names, versions := []string{"TLSV10", "TLSV11", "TLSV12", "TLSV13"}, []string{"1.0", "1.1", "1.2", "1.3"}
-	oldest, newest := 2, 3 // HAProxy's default since 2.2
+	const tls10, tls12, tls13 = 0, 2, 3 // Indices into names and versions.
+	oldest, newest := tls12, tls13      // HAProxy's default since 2.2
 	for _, w := range words {
 		word, value := w.name, strings.ToUpper(strings.ReplaceAll(w.value, ".", ""))
 		i := slices.Index(names, value)
@@ -244,7 +245,7 @@ func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 		case word == "ssl-min-ver" && i >= 0:
 			oldest = i
 		case word == "ssl-min-ver": // SSLv3, which mqedge does not support
-			oldest = 0
+			oldest = tls10
 		case word == "ssl-max-ver" && i >= 0:
 			newest = i
 		case forced >= 0:
@@ -263,7 +264,7 @@ func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 	if newest < len(versions)-1 {
 		t.MaxVersion = versions[newest]
 	}
-	if oldest < 2 {
+	if oldest < tls12 {
 		im.note(from, "imported, but TLS %s is insecure: set tls.min_version to \"1.2\" only if neither `mqedge connections` nor "+
 			"$ssl_protocol in a long enough access log shows an older version",
 			versions[oldest])
@@ -272,8 +273,12 @@ func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 
 // openSSL collects the settings for algorithms, records and tickets. words are the parameters of a bind line, after their defaults.
 func (im *importer) openSSL(from *line, words []parameter) convert.OpenSSL {
-	o := convert.OpenSSL{Ciphers: convert.Setting{Text: convert.OpenSSLCiphers, At: from.place()}, DHE: true, Pairs: from.place()}
-	settings := map[string]*convert.Setting{
+	o := convert.OpenSSL{
+		Ciphers: convert.Setting{Text: convert.OpenSSLCiphers, At: from.place()},
+		DHE:     true,
+		Pairs:   from.place(), // The line that names the certificates, for notes.
+	}
+	settings := map[string]*convert.Setting{ // Both kinds of sigalgs only cause a note, so they share a field.
 		"ciphers": &o.Ciphers, "ciphersuites": &o.Suites, "curves": &o.Groups, "sigalgs": &o.Signatures, "client-sigalgs": &o.Signatures,
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -303,7 +308,7 @@ func (im *importer) openSSL(from *line, words []parameter) convert.OpenSSL {
 	return o
 }
 
-// acceptAnyALPN makes a listener serve clients that offer only other names than its own, as HAProxy does.
+// acceptAnyALPN makes a listener serve clients that offer none of its ALPN protocols, as HAProxy does.
 func acceptAnyALPN(l *configs.Listener) {
 	if l.TLS != nil && (l.TLS.ALPN != nil || l.Protocol == "http") {
 		l.TLS.ALPN = append(l.TLS.ALPN, configs.AnyALPN)
@@ -313,13 +318,15 @@ func acceptAnyALPN(l *configs.Listener) {
 // noteCommonName adds a note if routes or endpoints use the common name of clients' certificates.
 func (im *importer) noteCommonName(f *section, b bind, l *configs.Listener) {
 	uses := func(s *section) bool {
-		return s.evaluates("ssl_c_s_dn") || slices.ContainsFunc(slices.Concat(s.own("server"), s.under("default-server")), func(l *line) bool {
+		servers := slices.Concat(s.ownLines("server"), s.allLines("default-server"))
+		return s.evaluates("ssl_c_s_dn") || slices.ContainsFunc(servers, func(l *line) bool {
 			return slices.ContainsFunc(l.words, func(w string) bool {
 				return w == "send-proxy-v2-ssl-cn" || slices.Contains(strings.Split(w, ","), "cert-cn")
 			})
 		})
 	}
-	if l.TLS != nil && l.TLS.ClientAuth != "none" && slices.ContainsFunc(append(im.reachable(f), f), uses) {
-		im.note(b.from, "if a client's certificate has two common names, HAProxy uses the first and mqedge the last: check that your CA issues none of these")
+	if l.TLS != nil && l.TLS.ClientAuth != "none" && slices.ContainsFunc(append(im.usableBackends(f), f), uses) {
+		im.note(b.line,
+			"if a client's certificate has two common names, HAProxy uses the first and mqedge the last: check that your CA issues none of these")
 	}
 }

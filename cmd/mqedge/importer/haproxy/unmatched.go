@@ -37,18 +37,24 @@ func skippedNote(values ...string) string {
 
 // firstOf names the first value and counts the others.
 func firstOf(values []string) string {
-	first := convert.Quote(values[0])
-	if first == values[0] && strings.Contains(first, " ") {
-		first = `"` + first + `"`
-	}
+	first := quoteValue(values[0])
 	if len(values) > 1 {
 		return fmt.Sprintf("%s (and %d more)", first, len(values)-1)
 	}
 	return first
 }
 
-// emptyOn returns why a fetch has no value for the clients of a bind line, or "".
-func (r *ruleReader) emptyOn(bind *line, fetch string) (why string) {
+// quoteValue is like [convert.Quote], but also quotes a value with spaces.
+func quoteValue(value string) string {
+	quoted := convert.Quote(value)
+	if quoted == value && strings.Contains(quoted, " ") {
+		return `"` + quoted + `"`
+	}
+	return quoted
+}
+
+// whyEmpty returns why a fetch has no value for the clients of a bind line, or "".
+func (r *ruleReader) whyEmpty(bind *line, fetch string) (why string) {
 	options := bind.from(2)
 	has := func(words ...string) bool {
 		return slices.ContainsFunc(options, func(option string) bool { return slices.Contains(words, option) })
@@ -74,19 +80,22 @@ func (r *ruleReader) emptyOn(bind *line, fetch string) (why string) {
 	return ""
 }
 
-// lacksSample reports whether a sample has no value for any client of the listener. It adds a note if that holds for the whole frontend.
-// compared is false for a test without values. A boolean may be 0 instead of empty, which a value or the key of a map can match.
-func (r *ruleReader) lacksSample(l *line, sample string, compared bool) bool {
+// sampleIsAlwaysEmpty reports whether a sample, such as ssl_fc_sni without TLS, is empty for all clients of the listener. It adds a note
+// only if the sample is also empty for the frontend's other listeners. hasValues says whether the test lists values.
+func (r *ruleReader) sampleIsAlwaysEmpty(l *line, sample string, hasValues bool) bool {
 	fetch := sample[:strings.IndexAny(sample+",", ",(")]
 	boolean := slices.Contains([]string{"ssl_fc_has_sni", "ssl_fc_has_crt", "ssl_c_used"}, fetch)
-	if r.binds == nil || boolean && (compared || fetch != sample) {
+	hasConverter := fetch != sample
+	// A boolean may be 0 instead of empty, as ssl_c_used is for TLS without certificates. A value or a map's key can match 0.
+	canMatchZero := boolean && (hasValues || hasConverter)
+	if r.binds == nil || canMatchZero {
 		return false
 	}
-	why := r.emptyOn(r.binds[0].from, fetch)
+	why := r.whyEmpty(r.binds[0].line, fetch) // The binds of one listener have the same settings.
 	if why == "" {
 		return false
 	}
-	if !slices.ContainsFunc(r.frontend.own("bind"), func(bind *line) bool { return r.emptyOn(bind, fetch) == "" }) {
+	if !slices.ContainsFunc(r.frontend.ownLines("bind"), func(bind *line) bool { return r.whyEmpty(bind, fetch) == "" }) {
 		why = fmt.Sprintf("%s %s %s", r.frontend.kind, convert.Quote(r.frontend.name), why)
 		r.importer.noteUnmatched(l, []unmatched{{fetch, why}})
 	}
@@ -96,18 +105,20 @@ func (r *ruleReader) lacksSample(l *line, sample string, compared bool) bool {
 // expectsProxy reports whether a rule of the section or its defaults reads a PROXY header.
 func (s *section) expectsProxy() bool {
 	expects := func(l *line) bool { return l.arg(2) == "expect-proxy" }
-	return slices.ContainsFunc(s.own("tcp-request"), expects) || s.defaults != nil && s.defaults.expectsProxy()
+	return slices.ContainsFunc(s.ownLines("tcp-request"), expects) || s.defaults != nil && s.defaults.expectsProxy()
 }
 
-// changedBySpace reports whether a space in the sample of a test changes its meaning. HAProxy 2.6 takes the flags after it for values,
-// and does not convert a path. Other versions may differ, so the import does not copy that behaviour.
-func changedBySpace(written []string, key string) bool {
+// misreadAfterSpace reports whether a space within a sample, as in "path, lower -m beg /a", changes the meaning of a test. HAProxy 2.6
+// then takes the flags for values, and after the fetch path it also skips the converter. Other versions may differ, so the import does not
+// copy that behaviour. key is the route condition for the sample, or "".
+func misreadAfterSpace(written []string, key string) bool {
 	words := joinSample(written)
 	if key == "" || len(words) == len(written) {
 		return false
 	}
 	c := comparison{key: key, method: "str"}
 	files, _, _ := c.readFlags(words[1:])
-	needsFlags := files != nil || c.method != "str" || c.ignoresCase && !c.ofHosts()
+	needsIgnoreCase := c.ignoresCase && !c.comparesHostNames() // Routes ignore the case of host names anyway.
+	needsFlags := files != nil || c.method != "str" || needsIgnoreCase
 	return needsFlags || key == "path"
 }

@@ -12,85 +12,87 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// use is what an upstream is made from.
-type use struct {
-	backend     *section
-	protocol    string
-	serverNames bool // of TLS
-	calls       callKind
-	port        int // of endpoints without one, if there are such
+// upstreamKey has the inputs of [importer.importUpstream], as a cache key. One backend can become several upstreams, because some settings
+// depend on the listener.
+type upstreamKey struct {
+	backend        *section
+	protocol       string
+	hasServerNames bool // The listener knows its clients' TLS server names.
+	traffic        trafficKind
+	defaultPort    int // The port of servers without one, or 0 if all have their own.
 }
 
-// use returns the name of the upstream for a backend, with the settings of the listener. Endpoints without a port get port.
-func (im *importer) use(b *section, l *configs.Listener, calls callKind, port int) string {
-	im.reached[b] = true
-	from := use{b, l.Protocol, l.HasServerNames(), calls, port}
-	if _, is := im.known[b]; is {
-		from.port = 0
+// upstreamFor returns the name of the upstream for a backend, with the settings of the listener. Endpoints without a port get port.
+func (im *importer) upstreamFor(b *section, l *configs.Listener, traffic trafficKind, port int) string {
+	im.imported[b] = true
+	key := upstreamKey{backend: b, protocol: l.Protocol, hasServerNames: l.HasServerNames(), traffic: traffic, defaultPort: port}
+	if _, allHavePorts := im.serverCache[b]; allHavePorts { // Only the servers of such backends are cached.
+		key.defaultPort = 0
 	}
-	if name, is := im.used[from]; is {
+	if name, ok := im.upstreamByKey[key]; ok {
 		return name
 	}
-	name := im.upstream(b, l, calls, port)
-	if _, is := im.known[b]; is {
-		from.port = 0
+	name := im.importUpstream(b, l, traffic, port)
+	if _, allHavePorts := im.serverCache[b]; allHavePorts { // importUpstream may just have filled the cache.
+		key.defaultPort = 0
 	}
-	im.used[from] = name
+	im.upstreamByKey[key] = name
 	return name
 }
 
-func (im *importer) upstream(b *section, l *configs.Listener, calls callKind, port int) string {
+func (im *importer) importUpstream(b *section, l *configs.Listener, traffic trafficKind, port int) string {
 	u, comments := configs.DefaultUpstream(), map[string]string{"": im.Origin(b.head.at)}
 	servers := im.servers(b, port)
 	for _, s := range servers {
 		u.Endpoints = append(u.Endpoints, s.endpoint)
 	}
-	templates := im.template(b, &u)
+	templates := im.importServerTemplate(b, &u)
 	servers = append(servers, templates...)
 	if len(servers) > 0 {
-		im.likeServers(b, servers, l, &u)
+		im.mergeServerOptions(b, servers, l, &u)
 	}
-	im.upstreamTimes(b, &u, comments)
+	im.upstreamTimeouts(b, &u, comments)
 	if t, line := im.timeout(b, "server"); l.Protocol == "http" && line != nil {
 		u.ResponseTimeout = t
 		comments[".response_timeout"] = im.Origin(line.at)
 	}
 	if l.Protocol == "grpc" {
-		im.useCalls(b, &u, calls)
+		im.setGRPCOptions(b, &u, traffic)
 	}
 	im.balance(b, l, &u)
 	im.health(b, servers, l, &u)
 
+	// Different keys can give identical upstreams, so reuse an earlier one. The pointers are cleared, because %+v would print their addresses.
 	plain := u
 	plain.TLS, plain.ExHook, plain.DNS = nil, nil, nil
-	shape := fmt.Sprintf("%p %+v %+v %+v %v %v", b, plain, u.TLS, u.DNS, l.Protocol == "grpc", l.Protocol == "http")
-	if name, made := im.made[shape]; made {
+	content := fmt.Sprintf("%p %+v %+v %+v %v %v", b, plain, u.TLS, u.DNS, l.Protocol == "grpc", l.Protocol == "http")
+	if name, ok := im.upstreamByContent[content]; ok {
 		return name
 	}
 	name := im.AddUpstream(b.head.place(), b.name, convert.Ports(l.Bind)[0], &u, comments)
-	im.made[shape] = name
+	im.upstreamByContent[content] = name
 	return name
 }
 
-// likeServers sets what an upstream has only once, to the value of most servers.
-func (im *importer) likeServers(b *section, servers []server, l *configs.Listener, u *configs.Upstream) {
-	u.SendProxy = mostly(servers, func(s server) string { return s.proxy })
-	secure := mostly(servers, func(s server) bool { return s.ssl })
+// mergeServerOptions merges the options that HAProxy has per server, but mqedge per upstream. For TLS and PROXY headers, the majority wins.
+func (im *importer) mergeServerOptions(b *section, servers []server, l *configs.Listener, u *configs.Upstream) {
+	u.SendProxy = mostCommon(servers, func(s server) string { return s.sendProxy })
+	secure := mostCommon(servers, func(s server) bool { return s.ssl })
 	first := servers[0]
 	for _, s := range servers {
 		switch {
-		case s.proxy != "off" && u.SendProxy == "off":
-			s.from.risk("the other servers get no PROXY header, and mqedge has one setting for the whole upstream, so clients could send " +
+		case s.sendProxy != "off" && u.SendProxy == "off":
+			s.line.addRisk("the other servers get no PROXY header, and mqedge has one setting for the whole upstream, so clients could send " +
 				"this server a forged header")
 		case s.ssl && !secure:
-			s.from.risk("the other servers do not use TLS, and mqedge has one setting for the whole upstream, so this server would be " +
+			s.line.addRisk("the other servers do not use TLS, and mqedge has one setting for the whole upstream, so this server would be " +
 				"reached without TLS")
-		case s.proxy != u.SendProxy:
-			im.noteStricter(s.from,
+		case s.sendProxy != u.SendProxy:
+			im.noteStricter(s.line,
 				"its PROXY protocol setting differs from the other servers, and mqedge has one for the whole upstream: "+
 					"send_proxy %s", u.SendProxy)
 		case s.ssl != secure:
-			im.noteStricter(s.from, "only some of the servers use TLS, and mqedge has one setting for the whole upstream: "+
+			im.noteStricter(s.line, "only some of the servers use TLS, and mqedge has one setting for the whole upstream: "+
 				"move this server to its own upstream")
 		}
 		if s.ssl && !first.ssl {
@@ -99,8 +101,8 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 		if s.source != "" && !slices.Contains(u.SourceAddresses, s.source) {
 			u.SourceAddresses = append(u.SourceAddresses, s.source)
 		}
-		if s.timeout > 0 {
-			u.TCP.UserTimeout = userTimeout(s.timeout)
+		if s.userTimeout > 0 {
+			u.TCP.UserTimeout = userTimeout(s.userTimeout)
 			u.TCP.KeepAlive = min(u.TCP.KeepAlive, (u.TCP.UserTimeout / 2).Truncate(time.Second)) // else the first lost probe would end a connection
 		}
 	}
@@ -114,16 +116,16 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 	}
 	if l.Protocol == "grpc" && u.SendProxy != "off" {
 		u.SendProxy = "off"
-		im.noteStricter(first.from,
+		im.noteStricter(first.line,
 			"mqedge sends no PROXY header to gRPC servers, because their connections carry the calls of many clients: "+
 				"make the servers accept connections without it, and set X-Forwarded-For: $remote_addr in request_headers")
 	}
 	if secure {
 		u.TLS = im.upstreamTLS(first)
 		for _, s := range servers {
-			if s.ssl && (s.verify != first.verify || s.caFile != first.caFile || s.cert != first.cert || s.name != first.name) {
-				im.noteStricter(s.from, "its TLS settings differ from those on line %d, which mqedge uses for the whole upstream: "+
-					"move this server to its own upstream", first.from.at.Line)
+			if s.ssl && (s.verify != first.verify || s.caFile != first.caFile || s.cert != first.cert || s.tlsName != first.tlsName) {
+				im.noteStricter(s.line, "its TLS settings differ from those on line %d, which mqedge uses for the whole upstream: "+
+					"move this server to its own upstream", first.line.at.Line)
 			}
 		}
 	}
@@ -136,7 +138,7 @@ func (im *importer) noteQueue(servers []server, l *configs.Listener) {
 	if i < 0 {
 		return
 	}
-	at := servers[i].from.place().About("no queue for a full server")
+	at := servers[i].line.place().About("no queue for a full server")
 	switch {
 	case l.Protocol != "grpc":
 		im.Stricter(at, "HAProxy queues clients for a server that has reached its maxconn, but mqedge gives them another "+
@@ -146,11 +148,11 @@ func (im *importer) noteQueue(servers []server, l *configs.Listener) {
 	}
 }
 
-// mostly returns the value that most servers have, and the first of these servers.
-func mostly[T comparable](servers []server, of func(server) T) T {
-	count, best := map[T]int{}, of(servers[0])
+// mostCommon returns the value that most servers have.
+func mostCommon[T comparable](servers []server, valueOf func(server) T) T {
+	count, best := map[T]int{}, valueOf(servers[0])
 	for _, s := range servers {
-		value := of(s)
+		value := valueOf(s)
 		count[value]++
 		if count[value] > count[best] {
 			best = value
@@ -163,25 +165,25 @@ func (im *importer) upstreamTLS(s server) *configs.UpstreamTLS {
 	u := configs.DefaultUpstreamTLS()
 	u.CAFile = s.caFile
 	if s.cert != "" {
-		c := pair(s.cert)
+		c := keyPair(s.cert)
 		u.CertFile, u.KeyFile = c.CertFile, c.KeyFile
 	}
-	if convert.IsHost(s.name) {
-		u.ServerName = s.name
+	if convert.IsHost(s.tlsName) {
+		u.ServerName = s.tlsName
 	}
 	switch {
 	case s.verify == "none":
-		im.noteStricter(s.from, "verify none accepts any certificate, but mqedge always verifies it: "+
+		im.noteStricter(s.line, "verify none accepts any certificate, but mqedge always verifies it: "+
 			"set tls.ca_file in the upstream, and tls.server_name if the certificate is not for the endpoint's host")
 	case u.ServerName == "":
-		im.noteStricter(s.from,
+		im.noteStricter(s.line,
 			"without verifyhost or sni, HAProxy does not verify the name in the certificate, but mqedge compares it with "+
 				"the endpoint's host: set tls.server_name in the upstream if the certificate is for another name")
 	}
 	return &u
 }
 
-func (im *importer) upstreamTimes(b *section, u *configs.Upstream, comments map[string]string) {
+func (im *importer) upstreamTimeouts(b *section, u *configs.Upstream, comments map[string]string) {
 	if t, l := im.timeout(b, "connect"); l != nil {
 		u.ConnectTimeout = t
 		comments[".connect_timeout"] = im.Origin(l.at)
@@ -192,15 +194,15 @@ func (im *importer) upstreamTimes(b *section, u *configs.Upstream, comments map[
 			comments[".tries"] = im.Origin(l.at) + ", each try uses another endpoint"
 		}
 	}
-	if (b.on("srvtcpka") || b.on("tcpka")) && b.last("srvtcpka-idle") != nil {
-		u.TCP.KeepAlive = im.probes(b, "srvtcpka-idle")
+	if (b.hasOption("srvtcpka") || b.hasOption("tcpka")) && b.last("srvtcpka-idle") != nil {
+		u.TCP.KeepAlive = im.keepAliveIdle(b, "srvtcpka-idle")
 	}
 }
 
-// useCalls sets what is specific to an upstream for gRPC.
-func (im *importer) useCalls(b *section, u *configs.Upstream, calls callKind) {
+// setGRPCOptions sets what is specific to an upstream for gRPC.
+func (im *importer) setGRPCOptions(b *section, u *configs.Upstream, traffic trafficKind) {
 	timeout, timeoutLine := im.timeout(b, "server")
-	if calls == hookCalls {
+	if traffic == hookTraffic {
 		x := configs.DefaultExHook()
 		x.Timeout = timeout
 		u.ExHook = &x
@@ -215,9 +217,9 @@ func (im *importer) useCalls(b *section, u *configs.Upstream, calls callKind) {
 	}
 }
 
-// template imports a server-template as DNS discovery, and returns its server settings.
-func (im *importer) template(b *section, u *configs.Upstream) []server {
-	lines := b.own("server-template")
+// importServerTemplate imports a server-template as DNS discovery, and returns its server settings.
+func (im *importer) importServerTemplate(b *section, u *configs.Upstream) []server {
+	lines := b.ownLines("server-template")
 	if len(lines) == 0 {
 		return nil
 	}
@@ -225,12 +227,12 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 		im.noteStricter(l, "left out, because mqedge resolves only one DNS name per upstream, the one on line %d: "+
 			"add these servers to endpoints", lines[0].at.Line)
 	}
-	l, s := lines[0], plainServer()
-	for _, d := range inForce(b) {
-		im.options(&s, d, d.words[1:])
+	l, s := lines[0], defaultServer()
+	for _, d := range defaultServerLines(b) {
+		im.parseServerOptions(&s, d, d.words[1:])
 	}
-	im.options(&s, l, l.from(4))
-	s.from = l
+	im.parseServerOptions(&s, l, l.from(4))
+	s.line = l
 	dns := configs.DefaultDNS()
 	name := l.arg(3)
 	if host, port, err := net.SplitHostPort(name); err == nil {
@@ -247,7 +249,7 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 	dns.Name = name
 	im.resolver(s.resolvers, &dns)
 	if s.endpoint != configs.DefaultEndpoint() {
-		im.lost(l, "weight, maxconn and backup",
+		im.noteLost(l, "weight, maxconn and backup",
 			"weight, maxconn and backup are skipped: each resolved address gets the values from its SRV record, or the defaults")
 	}
 	u.DNS = &dns
@@ -260,8 +262,8 @@ func (im *importer) resolver(name string, dns *configs.DNS) {
 	if r == nil {
 		return
 	}
-	im.reached[r] = true
-	for i, l := range r.own("nameserver") {
+	im.imported[r] = true
+	for i, l := range r.ownLines("nameserver") {
 		text := strings.TrimPrefix(strings.TrimPrefix(l.arg(2), "udp@"), "tcp@")
 		if address, ok := convert.Address(text); ok && i == 0 {
 			dns.Resolver = address

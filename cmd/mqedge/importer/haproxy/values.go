@@ -9,26 +9,26 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// comparison is how HAProxy compares a text that clients send with the values of an ACL or the keys of a map.
+// comparison is how HAProxy compares a text that clients send, such as a server name or a path, with an ACL's values or a map's keys.
 type comparison struct {
-	key         string // The condition of routes for this text, or "".
+	key         string // The route key for this text, such as sni, or "" if routes cannot test it.
 	method      string // The argument of -m.
 	converter   string // This is lower, upper or "".
 	ignoresCase bool   // The test has -i.
 	withPort    bool   // The text is a Host header that may include a port.
 }
 
-func (c comparison) ofHosts() bool { return c.key == "sni" || c.key == "host" }
+func (c comparison) comparesHostNames() bool { return c.key == "sni" || c.key == "host" }
 
-// anyCase reports whether HAProxy gives every spelling of a text the same result.
+// anyCase reports whether HAProxy gives every spelling of a text, in upper or lower case, the same result.
 func (c comparison) anyCase() bool { return c.ignoresCase || c.converter != "" }
 
 // neverMatches returns why no client matches a value that is not a regular expression, or "".
 func (c comparison) neverMatches(value string) (why string) {
 	switch {
-	case c.excludesCase(value):
+	case c.ruledOutByConverter(value):
 		return "the text is converted to " + c.converter + " case first"
-	case !c.ofHosts():
+	case !c.comparesHostNames():
 		return ""
 	case strings.Contains(value, "*"):
 		return "* is not a wildcard there"
@@ -42,16 +42,16 @@ func (c comparison) neverMatches(value string) (why string) {
 	return ""
 }
 
-// excludesCase reports whether a value has letters that the converter never leaves. HAProxy converts only ASCII.
-func (c comparison) excludesCase(value string) bool {
+// ruledOutByConverter reports whether a value has letters that the converter never outputs. HAProxy converts only ASCII.
+func (c comparison) ruledOutByConverter(value string) bool {
 	return !c.ignoresCase && strings.ContainsFunc(value, func(letter rune) bool {
 		return c.converter == "lower" && 'A' <= letter && letter <= 'Z' || c.converter == "upper" && 'a' <= letter && letter <= 'z'
 	})
 }
 
-// oddSpelling reports whether HAProxy matches a host name only in a spelling that few clients send, whereas mqedge matches all of them.
+// oddSpelling reports whether HAProxy matches a host name only in a rare spelling, whereas mqedge matches every spelling.
 func (c comparison) oddSpelling(value string) bool {
-	if !c.ofHosts() || c.method == "reg" {
+	if !c.comparesHostNames() || c.method == "reg" {
 		return false
 	}
 	hasCapitals := !c.anyCase() && value != strings.ToLower(value)
@@ -61,7 +61,7 @@ func (c comparison) oddSpelling(value string) bool {
 // testOf returns the test for a list of values.
 func (c comparison) testOf(values []string) textTest {
 	t, listed := textTest{key: c.key}, map[string]bool{}
-	if c.ofHosts() {
+	if c.comparesHostNames() {
 		for _, value := range values {
 			listed[value] = true
 		}
@@ -87,16 +87,17 @@ func (c comparison) testOf(values []string) textTest {
 	return t
 }
 
-// patterns returns the patterns for a value, or none if routes cannot express it. exact is false if they are for more texts.
+// patterns returns the patterns for a value, or none if routes cannot express it. exact is false if they match more than the value.
 func (c comparison) patterns(value string) (patterns []string, exact bool) {
 	exact = true
 	switch {
 	case c.method == "reg":
 		patterns, exact = c.expressionPatterns(value)
-	case c.ofHosts():
+	case c.comparesHostNames():
 		patterns = c.literalPatterns(strings.ToLower(value))
 	case c.anyCase():
-		spellings, _ := convert.Patterns("(?i)^"+regexp.QuoteMeta(value)+"$", false)
+		const lowerCaseOnly = false
+		spellings, _ := convert.Patterns("(?i)^"+regexp.QuoteMeta(value)+"$", lowerCaseOnly)
 		for _, spelling := range spellings {
 			patterns = append(patterns, c.literalPatterns(spelling)...)
 		}
@@ -106,21 +107,23 @@ func (c comparison) patterns(value string) (patterns []string, exact bool) {
 	if c.key == "path" {
 		patterns = withLeadingSlash(patterns)
 	}
-	if len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool { return !isPattern(c.key, p) }) {
+	if len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool { return !isValidRouteValue(c.key, p) }) {
 		return nil, false
 	}
 	return patterns, exact
 }
 
 func (c comparison) expressionPatterns(expression string) (patterns []string, exact bool) {
+	// Routes ignore the case of host names, so their expressions count as case-insensitive, and need only lower-case patterns.
+	lowerCaseOnly := c.comparesHostNames()
 	switch {
-	case c.ignoresCase, c.ofHosts() && c.converter == "":
-		return convert.Patterns("(?i)"+expression, c.ofHosts())
+	case c.ignoresCase, c.comparesHostNames() && c.converter == "":
+		return convert.Patterns("(?i)"+expression, lowerCaseOnly)
 	case c.converter == "":
-		return convert.Patterns(expression, false)
-	case c.ofHosts() && c.converter == "lower":
-		patterns, exact = convert.Patterns(expression, true)
-		return slices.DeleteFunc(patterns, c.excludesCase), exact
+		return convert.Patterns(expression, lowerCaseOnly)
+	case c.comparesHostNames() && c.converter == "lower": // Here, HAProxy never matches a pattern with capitals.
+		patterns, exact = convert.Patterns(expression, lowerCaseOnly)
+		return slices.DeleteFunc(patterns, c.ruledOutByConverter), exact
 	}
 	return nil, false
 }
@@ -157,7 +160,7 @@ func (c comparison) wordPatterns(value string) (all []string) {
 		before = nil
 	}
 	for delimiter := range strings.SplitSeq(delimiters, "") {
-		if neverOccurs := c.ofHosts() && delimiter != "." || c.key == "path" && delimiter == "?"; !neverOccurs {
+		if neverOccurs := c.comparesHostNames() && delimiter != "." || c.key == "path" && delimiter == "?"; !neverOccurs {
 			before, after = append(before, "*"+delimiter), append(after, delimiter+"*")
 		}
 	}

@@ -14,11 +14,12 @@ func (im *importer) isWeb(f *section) bool {
 	if !im.readsHTTP(f) {
 		return false
 	}
-	all := im.reachable(f)
-	if slices.ContainsFunc(all, im.http2) || !slices.ContainsFunc(all, func(b *section) bool { return !im.webSocket(b) }) {
+	all := im.usableBackends(f)
+	isWebApplication := func(b *section) bool { return !im.isWebSocketBackend(b) }
+	if slices.ContainsFunc(all, im.isGRPCBackend) || !slices.ContainsFunc(all, isWebApplication) {
 		return false
 	}
-	return !slices.ContainsFunc(append(all, f), (*section).rewrites)
+	return !slices.ContainsFunc(append(all, f), (*section).hasUnsupportedRewrite)
 }
 
 // changesRequests reports whether endpoints get another path because of a line.
@@ -32,27 +33,28 @@ func changesRequests(l *line) bool {
 var sameURL = regexp.MustCompile(`^(code 30\d )?(scheme https|prefix https://%\[(req\.)?hdr\([hH]ost\)\]|` +
 	`location https://%\[(req\.)?hdr\([hH]ost\)\]%(\[(capture\.req\.uri|pathq|url)\]|HU))( |$)`)
 
-// redirectsToHTTPS reports whether a line is such a redirect, and returns its condition.
+// redirectsToHTTPS reports whether a line redirects to the same URL with https, and returns its condition.
 func (l *line) redirectsToHTTPS() (condition string, ok bool) {
 	words := l.words
 	if l.begins("http-request") {
 		words = words[1:]
 	}
 	args, rest := cutCondition(words)
-	return strings.Join(rest, " "), at(args, 0) == "redirect" && sameURL.MatchString(strings.Join(args[1:], " "))
+	return strings.Join(rest, " "), wordAt(args, 0) == "redirect" && sameURL.MatchString(strings.Join(args[1:], " "))
 }
 
-// toHTTPS returns the line by which a frontend redirects all clients without TLS to https, or nil. For other conditions, see
-// [ruleReader.redirects].
-func (s *section) toHTTPS() *line {
+// httpsRedirectLine returns the line by which a frontend redirects all clients without TLS to https, or nil. For other conditions, see
+// [ruleReader.isRoutableRedirect].
+func (s *section) httpsRedirectLine() *line {
 	if !s.http() {
 		return nil
 	}
-	excepted := false // allow skips the later http-request rules.
+	afterAllow := false
 	for _, l := range s.lines {
-		excepted = excepted || l.begins("http-request", "allow")
+		afterAllow = afterAllow || l.begins("http-request", "allow")
 		condition, ok := l.redirectsToHTTPS()
-		if ok && (!excepted || l.begins("redirect")) &&
+		seesAllRequests := !afterAllow || l.begins("redirect") // allow skips later http-request rules, but not plain redirect lines.
+		if ok && seesAllRequests &&
 			slices.Contains([]string{"", "if !{ ssl_fc }", "if ! { ssl_fc }", "if { ssl_fc 0 }", "unless { ssl_fc }"}, condition) {
 			return l
 		}
@@ -60,31 +62,32 @@ func (s *section) toHTTPS() *line {
 	return nil
 }
 
-// redirects reports whether a rule redirects to https, and routes of the listener can do the same.
-func (r *ruleReader) redirects(each rule) bool {
+// isRoutableRedirect reports whether a rule redirects to https, and routes of the listener can do the same.
+func (r *ruleReader) isRoutableRedirect(each rule) bool {
 	_, ok := each.line.redirectsToHTTPS()
 	return ok && r.listener.TLS == nil && readsRequests(r.listener) && each.condition.routable(r.listener)
 }
 
-// redirect adds listeners that redirect for the binds without TLS, and returns the others.
-func (im *importer) redirect(f *section, binds []bind) (others []bind) {
+// addRedirectListeners turns the binds without TLS into listeners that redirect to https, and returns the remaining binds.
+func (im *importer) addRedirectListeners(f *section, binds []bind) (tlsBinds []bind) {
 	var plain []bind
 	for _, b := range binds {
 		if b.tls == nil {
 			plain = append(plain, b)
 		} else {
-			others = append(others, b)
+			tlsBinds = append(tlsBinds, b)
 		}
 	}
-	for _, kind := range convert.Kinds(plain, sameKind) {
-		l, comments := configs.DefaultListener(), map[string]string{"": im.Origin(kind[0].from.place())}
+	for _, group := range convert.Kinds(plain, sameSettings) {
+		const wholeListener = ""
+		l, comments := configs.DefaultListener(), map[string]string{wholeListener: im.Origin(group[0].line.place())}
 		l.Protocol, l.Redirect = "http", "https"
-		if l.Bind = im.claim(kind); l.Bind == nil {
+		if l.Bind = im.claimAddresses(group); l.Bind == nil {
 			continue
 		}
-		l.Freebind = freebind(kind)
-		im.listenerTimes(f, f, kind[0], &l, comments)
+		l.Freebind = needsFreebind(group)
+		im.listenerTimeouts(f, f, group[0], &l, comments) // f stands in for the backend.
 		im.AddListener(&l, comments)
 	}
-	return others
+	return tlsBinds
 }
