@@ -11,87 +11,94 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// access imports who may connect. If the result would accept nearly all clients that nginx refuses, it returns why the listener cannot be
-// imported.
-func (im *importer) access(s *directive, first listen, l *configs.Listener, comments map[string]string) (why string) {
-	served := im.served(s)
-	if !first.proxy {
-		im.direct++
-		l.Allow, l.Deny = served.Lists()
-		im.perIP(s, first, l, false)
+// importAccess imports the access rules, connection limits and PROXY protocol settings of a block, or returns why it cannot.
+//
+// A peer opens the TCP connection, and may name another client in a PROXY header. nginx's rules can apply to either address, whereas mqedge
+// has one list for both. So mqedge cannot express "only these few load balancers, but all their clients".
+func (im *importer) importAccess(block *directive, firstListen listen, l *configs.Listener, comments map[string]string) (why string) {
+	allowedByRules := im.allowedClients(block)
+	if !firstListen.proxyProtocol {
+		im.peerIPListeners++
+		l.Allow, l.Deny = allowedByRules.Lists()
+		im.importConnLimits(block, firstListen, l, false)
 		return ""
 	}
-	balancers := im.balancers(s)
-	named := !balancers.Empty()
-	if !named {
+	balancers := im.trustedBalancers(block)
+	hasRealIPFrom := !balancers.Empty()
+	if !hasRealIPFrom {
 		balancers = convert.Everyone()
 	}
-	// Rules apply to the client if nginx replaces the address of the peer by that of the header.
-	a := convert.Access{Peers: served, Senders: balancers, Clients: convert.Everyone()}
-	replaced := named && im.replaces(s)
-	if !replaced {
-		im.direct++
+	// The rules apply to the peer, unless nginx replaces the peer's address by the client's address from the PROXY header.
+	a := convert.Access{Peers: allowedByRules, Senders: balancers, Clients: convert.Everyone()}
+	rulesSeeClient := hasRealIPFrom && im.usesProxyHeaderAddress(block)
+	if !rulesSeeClient {
+		im.peerIPListeners++
 	} else {
-		im.behind++
-		a.Peers, a.Clients = convert.Everyone(), served
+		im.realIPListeners++
+		a.Peers, a.Clients = convert.Everyone(), allowedByRules
 	}
-	trust, served, refused, ok := a.Listener()
+	trust, served, newlyRefused, ok := a.Listener() // Converts nginx's rules into a listener's lists.
 	switch {
 	case !ok:
 		return fmt.Sprintf("nginx accepts connections only from %s, whichever client the PROXY header names, but mqedge would also serve "+
 			"other peers that send no header: "+
 			"if these addresses are your load balancers, block all other peers with a firewall, replace both allow and deny with "+
 			"set_real_ip_from for them (in http, together with real_ip_header proxy_protocol), and import again", a.Peers)
-	case !refused.Empty():
-		im.noteStricter(first.from, "nginx refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
-			"refuses them in both cases", refused)
+	case !newlyRefused.Empty():
+		im.noteStricter(firstListen.from, "nginx refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
+			"refuses them in both cases", newlyRefused)
 	}
 	l.Allow, l.Deny = served.Lists()
-	im.perIP(s, first, l, !replaced)
+	im.importConnLimits(block, firstListen, l, !rulesSeeClient)
 	if trust.Empty() {
 		return ""
 	}
 	p := configs.DefaultProxyProtocol()
 	p.Trust = trust.Prefixes()
-	if !named {
+	if !hasRealIPFrom {
 		comments[".proxy_protocol.trust"] = "dangerous: list only your load balancers"
 		report := im.note
-		if trust.Most() && im.reliesOnAddress(s, l) {
+		trustsMostAddresses := trust.Most()
+		if trustsMostAddresses && im.reliesOnAddress(block, l) {
 			report = im.noteLooser
 		}
-		report(first.from, "proxy_protocol without set_real_ip_from trusts the PROXY header of every peer, so anybody could claim any "+
+		report(firstListen.from, "proxy_protocol without set_real_ip_from trusts the PROXY header of every peer, so anybody could claim any "+
 			"address: list only your load balancers in proxy_protocol.trust; other peers are then served without a header")
-	} else if !balancers.Not().Empty() {
-		im.noteStricter(first.from, "nginx requires a PROXY header from every peer and trusts it from %s; mqedge refuses other peers if they "+
-			"send a header, and serves them if they do not: add a load balancer to proxy_protocol.trust only if it may claim any "+
-			"client address", balancers)
+	} else if excludesSome(balancers) {
+		im.noteStricter(firstListen.from,
+			"nginx requires a PROXY header from every peer and trusts it from %s; mqedge refuses other peers if they "+
+				"send a header, and serves them if they do not: add a load balancer to proxy_protocol.trust only if it may claim any "+
+				"client address", balancers)
 	}
-	p.Timeout = im.orDefault(s, "proxy_protocol_timeout", 30*time.Second, ".proxy_protocol.timeout", comments)
+	p.Timeout = im.orDefault(block, "proxy_protocol_timeout", 30*time.Second, ".proxy_protocol.timeout", comments)
 	l.ProxyProtocol = &p
 	return ""
 }
 
+func excludesSome(addresses convert.Addresses) bool { return !addresses.Not().Empty() }
+
 // reliesOnAddress reports whether a limit, a route or the endpoints of a stream server use the client's address.
-func (im *importer) reliesOnAddress(s *directive, l *configs.Listener) bool {
-	byVariable := slices.ContainsFunc(s.named("proxy_pass"), func(d *directive) bool { return strings.Contains(strings.Join(d.args, ""), "$") })
-	return l.MaxConnectionsPerIP > 0 || s.section() == inStream && (byVariable || im.sendProxy(s) != "off")
+func (im *importer) reliesOnAddress(server *directive, l *configs.Listener) bool {
+	hasVariable := func(d *directive) bool { return strings.Contains(strings.Join(d.args, ""), "$") }
+	byVariable := slices.ContainsFunc(server.named("proxy_pass"), hasVariable)
+	return l.MaxConnectionsPerIP > 0 || server.section() == inStream && (byVariable || im.sendProxy(server) != "off")
 }
 
-// replaces reports whether an accepted PROXY header replaces the address of the client. In http, other headers can do so too.
-func (im *importer) replaces(s *directive) bool {
-	for at := s; at != nil; at = at.parent {
+// usesProxyHeaderAddress reports whether an accepted PROXY header replaces the address of the client. In http, other headers can do so too.
+func (im *importer) usesProxyHeaderAddress(block *directive) bool {
+	for at := block; at != nil; at = at.parent {
 		if at.name == "http" {
-			header, _ := im.word(s, "real_ip_header")
+			header, _ := im.literalValue(block, "real_ip_header")
 			return header == "proxy_protocol"
 		}
 	}
 	return true
 }
 
-// balancers returns the peers whose PROXY header nginx accepts.
-func (im *importer) balancers(s *directive) convert.Addresses {
+// trustedBalancers returns the peers whose PROXY header nginx accepts.
+func (im *importer) trustedBalancers(block *directive) convert.Addresses {
 	var all convert.Addresses
-	for _, d := range s.inherited("set_real_ip_from") {
+	for _, d := range block.inherited("set_real_ip_from") {
 		text := strings.Join(d.args, " ")
 		if p, ok := convert.Prefix(text); ok {
 			all = all.Or(convert.From(p))
@@ -103,40 +110,44 @@ func (im *importer) balancers(s *directive) convert.Addresses {
 	return all
 }
 
-// served returns who may connect by allow and deny, of which the first match decides, and by if blocks about the address.
-func (im *importer) served(s *directive) convert.Addresses {
-	if forms := im.formsIn(s); forms != plainIPv4|mappedIPv4 {
-		return im.servedAs(s, forms)
+// allowedClients returns the addresses that pass a block's allow and deny rules, and its "if" blocks that test the address.
+func (im *importer) allowedClients(block *directive) convert.Addresses {
+	// nginx sees an IPv4 client as 10.0.0.1 or as ::ffff:10.0.0.1, and its rules can treat these forms differently.
+	const bothForms = plainIPv4 | mappedIPv4
+	if forms := im.ipv4FormsIn(block); forms != bothForms {
+		return im.allowedClientsOfForm(block, forms)
 	}
-	plain, mapped := im.servedAs(s, plainIPv4), im.servedAs(s, mappedIPv4)
+	plain, mapped := im.allowedClientsOfForm(block, plainIPv4), im.allowedClientsOfForm(block, mappedIPv4)
 	both := plain.And(mapped)
 	if partly := plain.Or(mapped).Without(both); !partly.Empty() {
-		im.noteStricter(serverOf(s), "nginx applies its rules differently to IPv4 clients that connect directly to the address with "+
+		im.noteStricter(serverOf(block), "nginx applies its rules differently to IPv4 clients that connect directly to the address with "+
 			"ipv6only=off, and so refuses some connections from %s; mqedge refuses all of them", partly)
 	}
 	return both
 }
 
-// servedAs is served for IPv4 clients of one form.
-func (im *importer) servedAs(s *directive, form ipv4Form) convert.Addresses {
-	served, rules := convert.Everyone(), im.ruleList(s)
+// allowedClientsOfForm is like allowedClients, but assumes that nginx sees IPv4 clients in one form.
+func (im *importer) allowedClientsOfForm(block *directive, form ipv4Form) convert.Addresses {
+	served, rules := convert.Everyone(), im.ruleList(block)
 	hasIPv4Rules := slices.ContainsFunc(rules, func(d *directive) bool {
 		return d.is("all") || formOf(strings.Join(d.args, " ")) == plainIPv4
 	})
-	for _, d := range slices.Backward(rules) {
-		from := ruleClients(d, form == mappedIPv4 && !hasIPv4Rules, isForwarded(s))
+	// nginx applies the IPv6 rules to an IPv4-mapped client only if there are no IPv4 rules.
+	asIPv6 := form == mappedIPv4 && !hasIPv4Rules
+	for _, d := range slices.Backward(rules) { // The first matching rule wins, so it is applied last.
+		from := ruleClients(d, asIPv6, usesRealIP(block))
 		if d.name == "allow" {
 			served = served.Or(from)
 		} else {
 			served = served.Without(from)
 		}
 	}
-	return served.Without(im.guardOf(s, form).refused)
+	return served.Without(im.guardFromIfs(block, form).refused)
 }
 
 // ruleList returns the effective rules in their order: those of a server replace those of the blocks around it.
-func (im *importer) ruleList(s *directive) []*directive {
-	for at := s; at != nil && at.parent != nil; at = at.parent {
+func (im *importer) ruleList(block *directive) []*directive {
+	for at := block; at != nil && at.parent != nil; at = at.parent {
 		if list := slices.Concat(at.named("allow"), at.named("deny")); list != nil {
 			slices.SortFunc(list, func(a, b *directive) int { return cmp.Compare(a.order, b.order) })
 			return list
@@ -145,18 +156,19 @@ func (im *importer) ruleList(s *directive) []*directive {
 	return nil
 }
 
-// perIP imports the lowest limit of connections from one address, and who has none.
-func (im *importer) perIP(s *directive, from listen, l *configs.Listener, ofPeers bool) {
+// importConnLimits imports the lowest limit_conn values as max_connections and max_connections_per_ip, with the exempt networks.
+// countsBalancers means that $remote_addr is a load balancer's address.
+func (im *importer) importConnLimits(block *directive, from listen, l *configs.Listener, countsBalancers bool) {
 	var imported []zoneLimit
-	for _, d := range s.inherited("limit_conn") {
+	for _, d := range block.inherited("limit_conn") {
 		if len(d.args) != 2 {
 			continue // The audit reports it.
 		}
 		n, ok := convert.Count(d.args[1])
-		key, unlimited := im.counted(im.zoneKey(s, d.args[0]))
-		key, whyEmpty := im.inputsOf(s, from).withoutEmpty(key)
+		key, unlimited := im.resolveZoneKey(im.zoneKey(block, d.args[0]))
+		key, whyEmpty := im.varsAt(block, from).stripEmptyVariables(key)
 		switch {
-		case im.on(s, "limit_conn_dry_run", false):
+		case im.flagOn(block, "limit_conn_dry_run", false):
 			im.Detail(d.place(), "skipped, because limit_conn_dry_run is on")
 		case !ok || n == 0:
 			im.noteLooser(d, "%s is not a valid limit, so connections are not limited", convert.Quote(d.args[1]))
@@ -164,7 +176,7 @@ func (im *importer) perIP(s *directive, from listen, l *configs.Listener, ofPeer
 			im.note(d, "%s, so nginx never applies this limit there, and it is skipped", whyEmpty)
 		case key == "":
 			im.noteLooser(d, "there is no limit_conn_zone named %s, so connections are not limited", convert.Quote(d.args[0]))
-		case slices.Contains([]string{"server_port", "server_addr"}, variable(key)) && s.section() == inStream:
+		case slices.Contains([]string{"server_port", "server_addr"}, variable(key)) && block.section() == inStream:
 			imported = append(imported, zoneLimit{from: d, perPort: variable(key) == "server_port", key: "max_connections"})
 			if l.MaxConnections == 0 || n < l.MaxConnections {
 				l.MaxConnections = n
@@ -173,8 +185,8 @@ func (im *importer) perIP(s *directive, from listen, l *configs.Listener, ofPeer
 			im.noteLooser(d, "mqedge cannot count connections by %s, so this limit is lost; use max_connections for a listener, or "+
 				"max_connections_per_ip for each client address", convert.Quote(key))
 		default:
-			if ofPeers && variable(key) != "proxy_protocol_addr" {
-				im.lost(d, "a limit for each load balancer",
+			if countsBalancers && variable(key) != "proxy_protocol_addr" {
+				im.noteLost(d, "a limit for each load balancer",
 					"nginx counts the connections of each load balancer, but mqedge counts those of each client behind it")
 			}
 			imported = append(imported, zoneLimit{from: d, key: "max_connections_per_ip"})
@@ -183,12 +195,12 @@ func (im *importer) perIP(s *directive, from listen, l *configs.Listener, ofPeer
 			}
 		}
 	}
-	im.zoneLimits[s] = imported
+	im.zoneLimits[block] = imported
 }
 
 // zoneKey returns the key by which a zone counts, or "".
-func (im *importer) zoneKey(s *directive, name string) string {
-	for _, zone := range s.inherited("limit_conn_zone") {
+func (im *importer) zoneKey(block *directive, name string) string {
+	for _, zone := range block.inherited("limit_conn_zone") {
 		if len(zone.args) == 2 {
 			if z, _, _ := strings.Cut(strings.TrimPrefix(zone.args[1], "zone="), ":"); z == name {
 				return zone.args[0]

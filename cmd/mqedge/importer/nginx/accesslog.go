@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// accessLog imports one log, that of stream or else of the first server with one: mqedge has a single access log.
+// accessLog imports the first usable access_log of the stream blocks, or else of their servers, because mqedge has a single access log.
 func (im *importer) accessLog(streams []*directive) {
 	var logs []*directive
 	for _, stream := range streams {
@@ -34,7 +34,7 @@ func (im *importer) accessLog(streams []*directive) {
 		case chosen != nil:
 			im.note(d, "skipped, because mqedge has one access log for all listeners and uses the one from line %d; add $listener to the "+
 				"format to tell listeners apart", chosen.line)
-		case im.log(d, streams):
+		case im.tryAccessLog(d, streams):
 			chosen = d
 		}
 	}
@@ -49,8 +49,8 @@ func (im *importer) accessLog(streams []*directive) {
 	im.Comments["access_log"] = im.Origin(chosen.place())
 }
 
-// log sets the access log if mqedge can write the one of d.
-func (im *importer) log(d *directive, streams []*directive) bool {
+// tryAccessLog imports the access_log directive d. It returns false if mqedge cannot write that log.
+func (im *importer) tryAccessLog(d *directive, streams []*directive) bool {
 	path := d.args[0]
 	switch {
 	case toSyslog(d):
@@ -84,7 +84,7 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 			im.note(d, "%s is skipped, because mqedge has no conditional logging and logs every connection", convert.Quote(option))
 		}
 	}
-	im.Config.AccessLog.Format = im.format(d, name, streams)
+	im.Config.AccessLog.Format = im.logFormat(d, name, streams)
 	return true
 }
 
@@ -93,11 +93,13 @@ var (
 	lineBreaks  = regexp.MustCompile(`\s*[\r\n]\s*`)
 )
 
-// ownVariable returns mqedge's name for a variable of nginx. With set_real_ip_from, $remote_addr and $remote_port are those of the client of
-// a load balancer in nginx, and always those of the load balancer in mqedge.
-func (im *importer) ownVariable(d *directive, v string) string {
+// translateLogVariable returns mqedge's name for a variable of nginx. With set_real_ip_from, nginx's $remote_addr and $remote_port describe
+// the client behind a load balancer, whereas mqedge's always describe the peer.
+func (im *importer) translateLogVariable(d *directive, v string) string {
 	name := variable(v)
-	switch part, ofPeer := strings.CutPrefix(name, "remote_"); {
+	part, isRemote := strings.CutPrefix(name, "remote_")
+	differsInMqedge := isRemote && (part == "addr" || part == "port") && im.realIPListeners != 0
+	switch {
 	case name == "mqtt_preread_clientid":
 		return strings.Replace(v, name, "mqtt_client_id", 1)
 	case name == "mqtt_preread_username":
@@ -106,8 +108,8 @@ func (im *importer) ownVariable(d *directive, v string) string {
 		im.note(d, "$ssl_cipher has the IANA name of the cipher suite, while nginx logs OpenSSL's")
 	case strings.HasPrefix(name, "ssl_preread_"):
 		im.note(d, "the $ssl_preread variables have values only in listeners that pass TLS through and have routes with sni")
-	case !ofPeer || part != "addr" && part != "port" || im.behind == 0:
-	case im.direct == 0:
+	case !differsInMqedge:
+	case im.peerIPListeners == 0:
 		return strings.Replace(v, "remote_", "proxy_protocol_", 1)
 	default:
 		im.note(d, "in mqedge, $%s is that of the load balancer, while nginx logs the client behind it: "+
@@ -116,9 +118,9 @@ func (im *importer) ownVariable(d *directive, v string) string {
 	return v
 }
 
-// format returns the template of a log_format. Variables that mqedge does not have become -, which nginx writes for missing values, so that
-// the columns stay the same.
-func (im *importer) format(log *directive, name string, streams []*directive) string {
+// logFormat returns the template of a log_format. Variables that mqedge does not have become -, which nginx writes for missing values, so
+// that the columns stay the same.
+func (im *importer) logFormat(log *directive, name string, streams []*directive) string {
 	var d *directive
 	for _, stream := range streams {
 		for _, f := range stream.named("log_format") {
@@ -153,11 +155,11 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 			return c
 		}, text)
 	}
-	known, some, unknown := configs.AccessLogVariables(), false, []string{}
+	known, anyKnown, unknown := configs.AccessLogVariables(), false, []string{}
 	text = logVariable.ReplaceAllStringFunc(text, func(v string) string {
-		v = im.ownVariable(d, strings.ToLower(v))
+		v = im.translateLogVariable(d, strings.ToLower(v))
 		if slices.Contains(known, variable(v)) {
-			some = true
+			anyKnown = true
 			return v
 		}
 		if !slices.Contains(unknown, v) {
@@ -168,7 +170,7 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 	if len(unknown) > 0 {
 		im.note(d, "mqedge does not support %s, and logs a - instead", convert.Quote(strings.Join(unknown, " ")))
 	}
-	if !some {
+	if !anyKnown {
 		im.note(d, "mqedge supports none of these variables, so the access log is written as JSON")
 		return configs.Default().AccessLog.Format
 	}

@@ -8,12 +8,15 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// account tells the draft about each server of a block. It must be called after their import, while the upstreams are those of the block.
-func (im *importer) account(block *directive) {
-	var outer []*directive
+// recordOriginals records each server of a block, imported or not, with [convert.Draft.Account]. These records produce the table that shows
+// what has become of each nginx port, and fail the import if a server that leads to a broker is lost.
+// Call it after importing the block, and before the next block replaces im.upstreamBlocks.
+func (im *importer) recordOriginals(block *directive) {
+	var outer []*directive // The directives that all servers inherit.
 	for at := block; at != nil; at = at.parent {
 		for _, d := range im.inheritable(at) {
-			hasOtherServers := d.name == "mail" || d.unread != "" && d.isTopLevel()
+			isUnreadInclude := d.readFailure != ""
+			hasOtherServers := d.name == "mail" || isUnreadInclude && d.isTopLevel()
 			if !hasOtherServers {
 				outer = append(outer, d)
 			}
@@ -21,31 +24,35 @@ func (im *importer) account(block *directive) {
 	}
 	for _, server := range block.named("server") {
 		o := convert.Original{At: server.place(), Sockets: socketsOf(server)}
-		inherited := slices.DeleteFunc(slices.Clone(outer), server.overrides)
-		for _, d := range slices.Concat(inherited, []*directive{server}, im.referred(server)) {
+		// The table attributes each note within o.Scope to this server's ports.
+		inherited := slices.DeleteFunc(slices.Clone(outer), server.overridesLostFeature)
+		for _, d := range slices.Concat(inherited, []*directive{server}, im.referencedBlocks(server)) {
 			o.Scope = append(o.Scope, d.span())
 		}
 		switch s := im.sites[server]; {
 		case block.name == "stream":
-			o.Broker = im.streamToBroker(server, o.Sockets)
+			o.Broker = im.streamMayReachBroker(server, o.Sockets)
 		case block.name == "http":
-			// Any WebSocket may carry MQTT, whatever its path and port. A wrong guess costs the operator only a flag.
-			brokers := slices.DeleteFunc(locations(server), func(l *directive) bool {
-				return has(l, "return") || !im.toBroker(l) && (!upgrades(l) || refusesAll(l))
-			})
-			passing := s.passing()
-			hooks, reached := s.hookLocations(), !refusesAll(server) && !s.shadowed
-			o.Broker, o.Hooks = reached && len(brokers) > 0, reached && len(hooks) > 0
-			o.Cut = slices.ContainsFunc(append(brokers, hooks...), func(l *directive) bool { return !slices.Contains(passing, l) })
+			// Any WebSocket may carry MQTT, whatever its path and port. After a wrong guess, the operator only needs --accept-left-out.
+			mayCarryMQTT := func(l *directive) bool {
+				return !has(l, "return") && (im.mayReachBroker(l) || passesUpgrades(l) && !refusesAll(l))
+			}
+			brokers := slices.DeleteFunc(locations(server), func(l *directive) bool { return !mayCarryMQTT(l) })
+			imported := s.proxyingLocations()
+			hooks, reachable := s.hookLocations(), !refusesAll(server) && !s.unreachable
+			o.Broker, o.Hooks = reachable && len(brokers) > 0, reachable && len(hooks) > 0
+			notImported := func(l *directive) bool { return !slices.Contains(imported, l) }
+			o.Cut = slices.ContainsFunc(append(brokers, hooks...), notImported) // Cut means that such a location was dropped.
 		}
 		im.Account(o)
 	}
 }
 
-// overrides reports whether a server has its own value for an outer directive whose loss the table of ports would show.
-func (d *directive) overrides(outer *directive) bool {
-	r, _ := outer.row()
-	mayBeLost := r.effect == missed || outer.name == "proxy_bind" || outer.name == "grpc_bind"
+// overridesLostFeature reports whether a server has its own value for an outer directive that mqedge may lack, such as limit_rate. The note
+// about the outer directive then does not concern this server's ports.
+func (d *directive) overridesLostFeature(outer *directive) bool {
+	r, _ := outer.effectRow()
+	mayBeLost := r.effect == featureLost || outer.name == "proxy_bind" || outer.name == "grpc_bind"
 	return mayBeLost && has(d, outer.name)
 }
 
@@ -62,7 +69,7 @@ func socketsOf(server *directive) (all []convert.Socket) {
 	return all
 }
 
-// span returns the range of a directive with all that is in it.
+// span returns the range of order numbers that a directive and its content occupy.
 func (d *directive) span() convert.Span {
 	last := d
 	for len(last.block) > 0 {
@@ -71,8 +78,8 @@ func (d *directive) span() convert.Span {
 	return convert.Span{First: d.order, Last: last.order}
 }
 
-// referred returns the upstreams and the definitions of variables that a directive or its block uses, also through each other.
-func (im *importer) referred(from *directive) (found []*directive) {
+// referencedBlocks returns the upstreams and the definitions of variables that a directive or its block uses, also through each other.
+func (im *importer) referencedBlocks(from *directive) (found []*directive) {
 	seen := map[*directive]bool{nil: true}
 	var visit func(d *directive)
 	visit = func(d *directive) {
@@ -100,15 +107,15 @@ func (im *importer) referred(from *directive) (found []*directive) {
 	return found
 }
 
-// leadsTo returns the names and ports that the proxy_pass of a block may lead to. It also reads those that cannot be imported, such as a
-// variable, and adds no notes.
-func (im *importer) leadsTo(block *directive) (st convert.Stream) {
+// destinationEvidence returns the names and ports that the proxy_pass of a block may lead to, as evidence of its protocol. It also reads
+// destinations that cannot be imported, such as a variable, and adds no notes.
+func (im *importer) destinationEvidence(block *directive) (evidence convert.Stream) {
 	var texts []string
 	for _, pass := range block.named("proxy_pass") {
 		texts = append(texts, pass.args...)
-		for _, definition := range im.referred(pass) {
+		for _, definition := range im.referencedBlocks(pass) {
 			for _, entry := range definition.block {
-				if definition.setsVariable() {
+				if definition.isVariableBlock() {
 					texts = append(texts, entry.args...)
 				}
 			}
@@ -127,31 +134,31 @@ func (im *importer) leadsTo(block *directive) (st convert.Stream) {
 		if _, rest, found := strings.Cut(text, "://"); found {
 			var uri string
 			text, uri, _ = strings.Cut(rest, "/")
-			st.MQTTPath = st.MQTTPath || convert.MQTTPath("/"+uri)
+			evidence.MQTTPath = evidence.MQTTPath || convert.MQTTPath("/"+uri)
 		}
-		st.Add(text)
-		if u := im.blocks[text]; u != nil {
-			if _, known := im.members[u]; !known { // Thousands of servers may share a large upstream.
-				im.members[u] = membersOf(u)
+		evidence.Add(text)
+		if u := im.upstreamBlocks[text]; u != nil {
+			if _, known := im.upstreamEvidence[u]; !known { // Thousands of servers may share a large upstream.
+				im.upstreamEvidence[u] = evidenceOfUpstream(u)
 			}
-			st.Names, st.Behind = append(st.Names, im.members[u].Names...), append(st.Behind, im.members[u].Behind...)
+			evidence.Names = append(evidence.Names, im.upstreamEvidence[u].Names...)
+			evidence.Behind = append(evidence.Behind, im.upstreamEvidence[u].Behind...)
 		}
 	}
-	return st
+	return evidence
 }
 
-func membersOf(upstream *directive) (st convert.Stream) {
+func evidenceOfUpstream(upstream *directive) (evidence convert.Stream) {
 	for _, server := range upstream.named("server") {
 		if len(server.args) > 0 {
-			st.Add(server.args[0])
+			evidence.Add(server.args[0])
 		}
 	}
-	return st
+	return evidence
 }
 
-// streamToBroker reports whether a server of stream may lead to a broker.
-func (im *importer) streamToBroker(server *directive, sockets []convert.Socket) bool {
-	st := im.leadsTo(server)
+func (im *importer) streamMayReachBroker(server *directive, sockets []convert.Socket) bool {
+	st := im.destinationEvidence(server)
 	st.UDP = !slices.ContainsFunc(sockets, func(s convert.Socket) bool { return !s.UDP })
 	for _, s := range sockets {
 		st.Front = append(st.Front, convert.Ports(s.Addresses)...)
@@ -161,8 +168,8 @@ func (im *importer) streamToBroker(server *directive, sockets []convert.Socket) 
 
 // evidenceOf returns what a location says about the protocol of its requests.
 func (im *importer) evidenceOf(location *directive) convert.Stream {
-	st := im.leadsTo(location)
-	st.HTTP, st.WebSocket = true, upgrades(location)
+	st := im.destinationEvidence(location)
+	st.HTTP, st.WebSocket = true, passesUpgrades(location)
 	if n := len(location.args); n > 0 && location.name == "location" {
 		st.MQTTPath = st.MQTTPath || convert.MQTTPath(location.args[n-1])
 		if path.Base(location.args[n-1]) == "ws" { // It counts like an upstream with this name.
@@ -175,10 +182,11 @@ func (im *importer) evidenceOf(location *directive) convert.Stream {
 	return st
 }
 
-// toBroker reports whether a location may lead to a broker. The header for upgrades can be in a file that is missing, so a path is enough.
-func (im *importer) toBroker(location *directive) bool {
+// mayReachBroker reports whether a location may lead to a broker. A path such as /mqtt counts even without an Upgrade header, because an
+// unreadable include may set that header.
+func (im *importer) mayReachBroker(location *directive) bool {
 	if !has(location, "proxy_pass") || refusesAll(location) {
-		return slices.ContainsFunc(location.named("if"), im.toBroker)
+		return slices.ContainsFunc(location.named("if"), im.mayReachBroker)
 	}
 	st := im.evidenceOf(location)
 	return (st.WebSocket || st.MQTTPath) && st.Broker()

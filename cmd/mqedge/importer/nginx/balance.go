@@ -7,31 +7,31 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// balancingFor returns how a target balances the clients of a listener. Thousands of servers may share it, so the result is kept.
-func (im *importer) balancingFor(t *target, in inputs) convert.Balancing {
-	if !t.known {
+// balancingFor returns how a target balances the clients of a listener. Thousands of server blocks may share it, so the result is cached.
+func (im *importer) balancingFor(t *target, vars availableVars) convert.Balancing {
+	if !t.isUpstreamBlock {
 		return convert.Balancing{Method: "round_robin"}
 	}
-	if _, read := t.balancing[in]; !read {
-		t.balancing[in] = im.balancing(t.from, in)
+	if _, read := t.balancing[vars]; !read {
+		t.balancing[vars] = im.balancing(t.from, vars)
 	}
-	return t.balancing[in]
+	return t.balancing[vars]
 }
 
-// balancing reads how an upstream chooses a server. If it has several methods, nginx warns and uses the last one.
-func (im *importer) balancing(u *directive, in inputs) convert.Balancing {
+// balancing reads how an upstream chooses an endpoint. If it has several methods, nginx warns and uses the last one.
+func (im *importer) balancing(u *directive, vars availableVars) convert.Balancing {
 	b, method := convert.Balancing{Method: "round_robin"}, &directive{}
 	for _, d := range u.block {
 		switch d.name {
 		case "least_conn", "least_time", "random", "hash", "ip_hash":
-			b.Method, method = "least_conn", d
+			b.Method, method = "least_conn", d // With a hash, this is the fallback if mqedge cannot use the key.
 		case "sticky":
 			b.Affinities = append(b.Affinities, convert.Affinity{At: d.place(), Value: "cookie or route", Table: true})
 		}
 	}
 	switch d := method; d.name {
 	case "least_time":
-		im.lost(d, "least_time",
+		im.noteLost(d, "least_time",
 			"mqedge does not balance by response time, so least_conn is used instead")
 	case "random":
 		b.Method = "random_two"
@@ -47,7 +47,7 @@ func (im *importer) balancing(u *directive, in inputs) convert.Balancing {
 			im.note(d, "skipped, because it has no key to hash on")
 			break
 		}
-		key, whyEmpty := in.withoutEmpty(d.args[0])
+		key, whyEmpty := vars.stripEmptyVariables(d.args[0])
 		if key == "" && whyEmpty != "" {
 			b.Method = "round_robin"
 			im.note(d, "%s, so nginx never hashes the clients of such a server, but uses round robin; the import does the same", whyEmpty)
@@ -61,7 +61,7 @@ func (im *importer) balancing(u *directive, in inputs) convert.Balancing {
 	return b
 }
 
-// hash reads the key of a hash. Text and variables that do not depend on the client make no difference to which clients meet.
+// hash reads the key of a hash. It ignores literal text and variables that do not depend on the client.
 func (im *importer) hash(d *directive, key string) convert.Affinity {
 	a := convert.Affinity{At: d.place(), Value: key}
 	varying := slices.DeleteFunc(anyVariable.FindAllString(a.Value, -1), func(v string) bool {
@@ -83,7 +83,7 @@ func (im *importer) hash(d *directive, key string) convert.Affinity {
 	default:
 		if header, ok := strings.CutPrefix(name, "http_"); ok && !strings.HasPrefix(header, "grpc_") {
 			a.Header = strings.ReplaceAll(strings.ToLower(header), "_", "-")
-		} else if a.Key = im.scripted(name); a.Key != "" {
+		} else if a.Key = im.guessNjsKey(name); a.Key != "" {
 			a.Guessed = true
 			im.note(d, "the script seems to read the %s, which mqedge takes from CONNECT itself", a.Key)
 		}
@@ -91,8 +91,8 @@ func (im *importer) hash(d *directive, key string) convert.Affinity {
 	return a
 }
 
-// scripted guesses the meaning of a js_set variable from its name and that of its function.
-func (im *importer) scripted(name string) string {
+// guessNjsKey guesses the meaning of a js_set variable from its name and that of its function.
+func (im *importer) guessNjsKey(name string) string {
 	for _, d := range im.scripts {
 		if len(d.args) < 2 || variable(d.args[0]) != name || name == "" {
 			continue

@@ -12,7 +12,7 @@ func (d *directive) place() convert.Place {
 
 // named returns the directives of that name in the block itself.
 func (d *directive) named(name string) []*directive {
-	if d.index == nil { // a block may have thousands of servers, each of which looks for what it inherits from the block
+	if d.index == nil { // A block may have thousands of servers, each of which looks for what it inherits from the block.
 		d.index = map[string][]*directive{}
 		for _, child := range d.block {
 			d.index[child.name] = append(d.index[child.name], child)
@@ -43,8 +43,8 @@ func (d *directive) inherited(name string) []*directive {
 	return nil
 }
 
-// one returns the only effective directive of that name, if it has a value.
-func (im *importer) one(d *directive, name string) *directive {
+// soleDirective returns the only effective directive of that name, if it has a value.
+func (im *importer) soleDirective(d *directive, name string) *directive {
 	found := d.inherited(name)
 	if len(found) == 0 {
 		return nil
@@ -61,24 +61,24 @@ func (im *importer) one(d *directive, name string) *directive {
 	return found[0]
 }
 
-// on returns whether a flag is on. The default is normal.
-func (im *importer) on(d *directive, name string, normal bool) bool {
-	switch found := im.one(d, name); {
+// flagOn reports whether a flag is on. It returns fallback if the flag is absent or invalid.
+func (im *importer) flagOn(d *directive, name string, fallback bool) bool {
+	switch found := im.soleDirective(d, name); {
 	case found == nil:
-		return normal
+		return fallback
 	case strings.EqualFold(found.args[0], "on"):
 		return true
 	case strings.EqualFold(found.args[0], "off"):
 		return false
 	default:
 		found.risk("%s is neither on nor off, so a rule may be lost", convert.Quote(found.args[0]))
-		return normal
+		return fallback
 	}
 }
 
-// word returns the value of a directive, or "" if there is none or it contains a variable.
-func (im *importer) word(d *directive, name string) (string, *directive) {
-	found := im.one(d, name)
+// literalValue returns the value of a directive, or "" if there is none or it contains a variable.
+func (im *importer) literalValue(d *directive, name string) (value string, from *directive) {
+	found := im.soleDirective(d, name)
 	if found == nil {
 		return "", nil
 	}

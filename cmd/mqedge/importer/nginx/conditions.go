@@ -7,19 +7,20 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// guard is what the if blocks that only refuse demand of a request.
+// guard holds the conditions that a request must meet to get past blocks such as "if ($host != example.com) { return 403; }".
 type guard struct {
 	refused     convert.Addresses
-	certificate bool     // It needs a verified certificate.
-	host        string   // It must be for this host, unless that is "".
-	notHosts    []string // It must be for none of these.
+	certificate bool     // The client needs a verified certificate.
+	host        string   // The required host, or "" for any.
+	notHosts    []string // The refused hosts.
 }
 
-// guardOf translates the if blocks of a server, or those of a location and its server. Any other if remains a risk by the table.
-func (im *importer) guardOf(block *directive, forms ipv4Form) guard {
+// guardFromIfs translates the "if" blocks that only refuse, in a server or in a location and its server. The audit reports any other "if"
+// as a risk. forms says how nginx writes an IPv4 client's address: as 10.0.0.1, as ::ffff:10.0.0.1, or both.
+func (im *importer) guardFromIfs(block *directive, forms ipv4Form) guard {
 	server := serverOf(block)
 	var g guard
-	for _, d := range slices.Concat(server.named("if"), block.named("if")) { // A location does not inherit them from an outer location.
+	for _, d := range slices.Concat(server.named("if"), block.named("if")) { // The "if" blocks of an outer location do not apply.
 		if len(d.block) == 1 && d.block[0].name == "return" && isRefusal(statusOf(d)) && im.addCondition(&g, d, server, forms) {
 			d.translated = true
 		}
@@ -30,22 +31,24 @@ func (im *importer) guardOf(block *directive, forms ipv4Form) guard {
 // addCondition adds the condition of an if to g, and reports whether that was possible.
 func (im *importer) addCondition(g *guard, d, server *directive, forms ipv4Form) bool {
 	args := d.args
-	if len(args) == 1 {
+	isTruthTest := len(d.args) == 1 // As in "if ($blocked)".
+	if isTruthTest {
 		args = []string{args[0], "", ""}
 	}
-	if len(args) != 3 || strings.Contains(args[2], "$") || len(d.args) == 3 && args[1] != "=" && args[1] != "!=" {
+	comparesWithLiteral := len(d.args) == 3 && (args[1] == "=" || args[1] == "!=") && !strings.Contains(args[2], "$")
+	if !isTruthTest && !comparesWithLiteral {
 		return false
 	}
 	name, operator, value := variable(args[0]), args[1], args[2]
 	holds := func(actual string) bool {
-		if operator == "" {
+		if isTruthTest {
 			return actual != "" && actual != "0"
 		}
 		return (actual == value) == (operator == "=")
 	}
 	clients := im.geoClients(name, server)
-	if name == "remote_addr" && operator != "" {
-		clients = im.comparedClients(d, value, forms)
+	if name == "remote_addr" && !isTruthTest {
+		clients = im.clientsByComparison(d, value, forms)
 	}
 	if clients != nil {
 		for actual, from := range clients {
@@ -69,16 +72,17 @@ func (im *importer) addCondition(g *guard, d, server *directive, forms ipv4Form)
 	return true
 }
 
-// comparedClients returns the clients whose $remote_addr is the text in an if, and all others under another key.
-func (im *importer) comparedClients(d *directive, text string, forms ipv4Form) map[string]convert.Addresses {
-	if formOf(text) == mappedIPv4 && isForwarded(d) { // The file does not show in which form a load balancer names its clients.
+// clientsByComparison groups clients by their $remote_addr, for an "if" that compares it with text. A made-up key stands for other values.
+func (im *importer) clientsByComparison(d *directive, text string, forms ipv4Form) map[string]convert.Addresses {
+	if formOf(text) == mappedIPv4 && usesRealIP(d) { // The file does not show in which form a load balancer names its clients.
 		return nil
 	}
-	if _, ok := addressText(text, im.formsIn(d)); !ok {
-		d.remark("%s never matches, because %s; the import does the same", convert.Quote(text), whyNoAddress(text))
+	// forms may be just one of the server's IPv4 forms, so try them all before reporting that text never matches.
+	if _, canMatch := clientWithAddress(text, im.ipv4FormsIn(d)); !canMatch {
+		d.deferNote("%s never matches, because %s; the import does the same", convert.Quote(text), whyNoAddress(text))
 	}
 	var equal convert.Addresses
-	if client, ok := addressText(text, forms); ok {
+	if client, ok := clientWithAddress(text, forms); ok {
 		equal = convert.From(client)
 	}
 	return map[string]convert.Addresses{text: equal, "not " + text: equal.Not()}
@@ -89,7 +93,7 @@ func (im *importer) geoClients(name string, server *directive) map[string]conver
 	if server.sets(name) {
 		return nil
 	}
-	return im.definedBy("geo", 1, name).values()
+	return im.definedBy("geo", geoArgCount, name).clientsByValue()
 }
 
 // sets reports whether a set directive in a block assigns to a variable.
@@ -99,8 +103,9 @@ func (d *directive) sets(name string) bool {
 
 // verifiesClients reports whether a server verifies the certificates of clients at all of its addresses.
 func (im *importer) verifiesClients(server *directive) bool {
-	verify := im.one(server, "ssl_verify_client")
-	return verify != nil && (verify.is("on") || verify.is("optional")) && !slices.ContainsFunc(im.addresses(server), func(l listen) bool { return !l.ssl })
+	verify := im.soleDirective(server, "ssl_verify_client")
+	return verify != nil && (verify.is("on") || verify.is("optional")) &&
+		!slices.ContainsFunc(im.parseListensQuietly(server), func(l listen) bool { return !l.ssl })
 }
 
 func serverOf(d *directive) *directive {

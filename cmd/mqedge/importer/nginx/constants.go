@@ -7,7 +7,7 @@ import (
 )
 
 // constants holds the variables whose value is the same for all requests at some point of a server. A value can name other variables.
-// A variable that differs between requests is absent, or stands for itself.
+// A variable that differs between requests is absent, or its value names such a variable: see unknownValue.
 type constants map[string]string
 
 // replaceConstants writes the values of constant variables into the directives that lead to endpoints, so that the rest of the import
@@ -40,10 +40,10 @@ func (im *importer) replaceIn(block *directive, c constants) {
 		}
 		for _, name := range anyVariable.FindAllString(d.args[last], -1) {
 			if definition := im.variables[variable(name)]; definition != nil && c.expand(name) != name {
-				im.audited[definition.directive] = true
+				im.usedByImport[definition.directive] = true
 			}
 		}
-		d.args[last], d.computed = c.expand(d.args[last]), true
+		d.args[last], d.hadVariables = c.expand(d.args[last]), true
 	}
 }
 
@@ -77,7 +77,9 @@ func (c constants) run(block *directive, always bool) {
 			always = false
 		case d.name == "set" && len(d.args) == 2:
 			name, value := variable(d.args[0]), c.expand(d.args[1])
-			if before, known := c[name]; len(value) > maxValue || !always && (!known || before != value) {
+			before, known := c[name]
+			differsByRequest := !always && (!known || before != value)
+			if differsByRequest || len(value) > maxValue { // Each "set $a $a$a" doubles the length.
 				value = "$" + unknownValue
 			}
 			c[name] = value

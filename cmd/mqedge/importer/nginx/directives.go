@@ -17,9 +17,9 @@ const (
 	looser effect = iota
 	// stricter is for a directive without which some clients or requests are no longer served, such as fastcgi_pass.
 	stricter
-	// missed is for a directive without which the same clients are served, but clients or endpoints can notice a difference. An example
-	// is proxy_upload_rate.
-	missed
+	// featureLost is for a directive without which the same clients are served, but clients or endpoints can notice a difference. An
+	// example is proxy_upload_rate.
+	featureLost
 	// harmless is for a directive without which the same clients and requests are served, such as worker_shutdown_timeout.
 	harmless
 	// automatic is for a harmless directive that leaves the operator nothing to set, such as worker_processes. Only --verbose prints
@@ -30,7 +30,7 @@ const (
 	translated
 )
 
-func (e effect) isHarmless() bool { return e == harmless || e == automatic }
+func (e effect) isHarmlessOrAutomatic() bool { return e == harmless || e == automatic }
 
 // section is a bit set of the main parts of an nginx configuration. A directive can have different effects in different sections:
 // proxy_buffer_size is translated in stream {}, but is harmless in http {}. syntax.go checks the exact place within a section, such as
@@ -104,7 +104,7 @@ func directives() []row {
 		{harmless, inServers, "ssl_session_ticket_key", "mqedge cannot use nginx's key files, so ticket keys are kept in memory; set " +
 			"tls.ticket_keys_file to keep them across restarts and share them between edges"},
 		{harmless, inServers, "ssl_password_file proxy_ssl_password_file grpc_ssl_password_file", "mqedge cannot read encrypted keys: decrypt the file with openssl pkey, and restrict its permissions"},
-		{missed, inServers, "ssl_stapling", "skipped, because mqedge does not support OCSP stapling"},
+		{featureLost, inServers, "ssl_stapling", "skipped, because mqedge does not support OCSP stapling"},
 		{harmless, inServers, "ssl_stapling_file ssl_stapling_responder ssl_stapling_verify", ""},
 		{harmless, inServers, `proxy_ssl_session_reuse proxy_ssl_protocols proxy_ssl_ciphers proxy_ssl_conf_command proxy_ssl_verify_depth grpc_ssl_session_reuse
 			grpc_ssl_protocols grpc_ssl_ciphers grpc_ssl_conf_command grpc_ssl_verify_depth`, "skipped, because mqedge uses its own " +
@@ -121,25 +121,25 @@ func directives() []row {
 			"buffers automatically: nothing to set"},
 		{harmless, inStream, "preread_timeout", "the equivalent is mqtt.connect_timeout, the time for the whole CONNECT packet, which is " +
 			"60s by default"},
-		{missed, inServers, "proxy_upload_rate", convert.NoUploadLimit},
-		{missed, inServers, "proxy_download_rate proxy_limit_rate limit_rate", convert.NoDownloadLimit},
+		{featureLost, inServers, "proxy_upload_rate", convert.NoUploadLimit},
+		{featureLost, inServers, "proxy_download_rate proxy_limit_rate limit_rate", convert.NoDownloadLimit},
 		{harmless, inServers, "limit_rate_after", ""},
 		{automatic, inStream, "proxy_half_close", "mqedge always forwards a half-close with protocol tcp, and MQTT does not use " +
 			"half-closes: nothing to set"},
 		{automatic, inStream, "proxy_requests proxy_responses", "skipped, because it only applies to UDP"},
-		{missed, inStream, "proxy_session_drop", "clients stay connected when their endpoint goes down: " +
+		{featureLost, inStream, "proxy_session_drop", "clients stay connected when their endpoint goes down: " +
 			"to disconnect them, set health.on_down: close and configure health.active"},
 		{automatic, inServers, "limit_conn_log_level", "refused connections are counted in the metrics and written to the access log: " +
 			"nothing to set"},
 		{harmless, inServers, "resolver", "it is only imported for upstream servers with the resolve parameter and for names in variables; " +
 			"other names use the system's resolver, unless the upstream has dns.resolver"},
-		{missed, inServers | inUpstream, "health_check check", ownChecks},
+		{featureLost, inServers | inUpstream, "health_check check", ownChecks},
 		{harmless, inServers | inUpstream, `health_check_timeout match check_http_send check_http_expect_alive check_keepalive_requests
 			check_shm_size`, ownChecks},
 		{automatic, inServers, "status_zone", "counters of listeners and upstreams are at /metrics: nothing to set"},
 		{automatic, inUpstream, "keepalive keepalive_requests keepalive_time keepalive_timeout", "mqedge reuses connections to endpoints " +
 			"automatically: nothing to set"},
-		{missed, inUpstream, "fair queue", "skipped, because mqedge has no equivalent"},
+		{featureLost, inUpstream, "fair queue", "skipped, because mqedge has no equivalent"},
 		{stricter, inUpstream, "state ntlm", "skipped, because mqedge has no equivalent"},
 		{harmless, inServers | inUpstream, "zone resolver_timeout", ""},
 		{harmless, inServers, `tcp_nodelay mqtt_buffers mqtt_rewrite_buffer_size open_log_file_cache map_hash_bucket_size map_hash_max_size
@@ -192,13 +192,13 @@ func directives() []row {
 
 			otel_exporter otel_service_name otel_span_attr otel_span_name otel_trace otel_trace_context vhost_traffic_status vhost_traffic_status_zone
 			vhost_traffic_status_filter_by_host vhost_traffic_status_filter_by_set_key`, ""},
-		{missed, inHTTP, "add_header add_trailer expires more_set_headers userid proxy_cookie_flags", "mqedge adds no headers to " +
+		{featureLost, inHTTP, "add_header add_trailer expires more_set_headers userid proxy_cookie_flags", "mqedge adds no headers to " +
 			"responses, so clients get this header only if the endpoint sends it"},
-		{missed, inHTTP, "proxy_hide_header grpc_hide_header more_clear_headers", "mqedge does not hide response headers, so clients " +
+		{featureLost, inHTTP, "proxy_hide_header grpc_hide_header more_clear_headers", "mqedge does not hide response headers, so clients " +
 			"get this header if the endpoint sends it"},
-		{missed, inHTTP, "client_max_body_size", "mqedge does not limit the size of a request body: set that limit in the endpoints"},
+		{featureLost, inHTTP, "client_max_body_size", "mqedge does not limit the size of a request body: set that limit in the endpoints"},
 		{harmless, inHTTP, "error_page", "skipped, because mqedge responds to failures with its own short text or gRPC status"},
-		{missed, inHTTP, "mirror", "skipped, because mqedge does not mirror requests"},
+		{featureLost, inHTTP, "mirror", "skipped, because mqedge does not mirror requests"},
 		{stricter, inHTTP, "satisfy", "allow and deny always apply in mqedge"},
 		{stricter, inHTTP, "sub_filter ssi add_before_body add_after_body proxy_cookie_domain proxy_cookie_path", "skipped, because " +
 			"mqedge does not modify responses"},
@@ -238,9 +238,9 @@ var rowsByName = sync.OnceValue(func() map[string][]row {
 	return index
 })
 
-// row returns the row of the table for a directive in the section where the directive stands. If the table has no such row, known is false,
+// effectRow returns the row of the table for a directive in the directive's section. If the table has no such row, known is false,
 // and the returned row has the effect looser.
-func (d *directive) row() (r row, known bool) {
+func (d *directive) effectRow() (r row, known bool) {
 	for _, r := range rowsByName()[d.name] {
 		if r.in&d.section() != 0 {
 			return r, true

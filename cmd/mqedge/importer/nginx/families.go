@@ -10,40 +10,42 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// families has the sites at the two wildcard addresses of a port, each with its default server first. nginx chooses a site for each
-// address separately, whereas in mqedge [::] includes IPv4. The sites of any other address are all in ipv4.
+// families has the sites (http server blocks) at 0.0.0.0 and at [::] on one port, each list with its default server first. nginx chooses a
+// site for each address separately, whereas in mqedge [::] includes IPv4, so both lists must share a listener.
+//
+// The field ipv6 is only for the wildcard [::]. The sites at a specific address, even an IPv6 one, are all in the field ipv4.
 type families struct{ ipv4, ipv6 []*site }
 
 func (l listen) isAnyIPv6() bool { return strings.HasPrefix(l.binds[0], "[::]:") }
 
-// familiesAt returns the sites for the key of a listen directive. It omits an address at which no site can be imported.
+// familiesAt returns the sites for an addressKey. It omits an address at which no site can be imported.
 func (im *importer) familiesAt(key string) families {
 	return families{ipv4: im.sitesAt(key, false), ipv6: im.sitesAt(key, true)}
 }
 
-func (im *importer) sitesAt(key string, ipv6 bool) (sites []*site) {
-	for _, s := range im.at[key] {
-		switch listens := s.listensAt(key, ipv6); {
-		case slices.ContainsFunc(listens, func(l listen) bool { return l.first }):
+func (im *importer) sitesAt(key string, anyIPv6 bool) (sites []*site) {
+	for _, s := range im.sitesByAddress[key] {
+		switch listens := s.listensAt(key, anyIPv6); {
+		case slices.ContainsFunc(listens, func(l listen) bool { return l.isDefault }):
 			sites = slices.Insert(sites, 0, s)
 		case len(listens) > 0:
 			sites = append(sites, s)
 		}
 	}
-	if !slices.ContainsFunc(sites, func(s *site) bool { return s.routes != nil }) {
+	if !slices.ContainsFunc(sites, func(s *site) bool { return !s.servesNothing() }) {
 		return nil
 	}
 	return sites
 }
 
-func (s *site) listensAt(key string, ipv6 bool) []listen {
-	return slicesx.Filter(s.listens, func(l listen) bool { return l.key() == key && l.isAnyIPv6() == ipv6 })
+func (s *site) listensAt(key string, anyIPv6 bool) []listen {
+	return slicesx.Filter(s.listens, func(l listen) bool { return l.addressKey() == key && l.isAnyIPv6() == anyIPv6 })
 }
 
 // all returns each site once, beginning with a default server.
 func (f families) all() []*site { return slices.Concat(f.ipv4, without(f.ipv6, f.ipv4)) }
 
-// defaults returns the sites that get unknown names.
+// defaults returns the default servers, which get the requests for unknown host names.
 func (f families) defaults() []*site {
 	return slices.Compact(slices.Concat(f.ipv4[:min(1, len(f.ipv4))], f.ipv6[:min(1, len(f.ipv6))]))
 }
@@ -52,8 +54,8 @@ func (f families) differ() bool {
 	return f.ipv4 != nil && f.ipv6 != nil && !slices.Equal(f.ipv4, f.ipv6)
 }
 
-// layout is the same for addresses that can share a listener. It consists of the sites' pointers.
-func (f families) layout() string {
+// groupingKey returns a text made of the sites' pointers. Addresses with the same key can share a listener.
+func (f families) groupingKey() string {
 	if f.differ() {
 		return fmt.Sprint(f.ipv4, f.ipv6)
 	}
@@ -68,70 +70,74 @@ func without(sites, others []*site) []*site {
 	return slicesx.Filter(sites, func(s *site) bool { return !excluded[s] })
 }
 
-// separateFamilies decides how a listener treats sites that differ between IPv4 and IPv6. It returns f if the routes must keep the two
-// apart, or else the zero value.
-func (im *importer) separateFamilies(f families, l *configs.Listener) families {
+// needsIPv6Routes reports whether IPv6 clients get their own routes, and adds notes about what changes for them.
+func (im *importer) needsIPv6Routes(f families, l *configs.Listener) bool {
 	if !f.differ() {
-		return families{}
+		return false
 	}
 	certificates := func(s *site) []*directive { return s.server.inherited("ssl_certificate") }
-	if s := f.ipv6[0]; l.TLS != nil && s.routes != nil && !slices.EqualFunc(certificates(s), certificates(f.ipv4[0]), sameDirective) {
+	if s := f.ipv6[0]; l.TLS != nil && !s.servesNothing() && !slices.EqualFunc(certificates(s), certificates(f.ipv4[0]), sameDirective) {
 		im.note(s.server, "this is the default server only for IPv6, but clients without a known SNI get the same certificate over "+
 			"IPv6 as over IPv4")
 	}
-	// The source of a route can be a forwarded address, which says nothing about the socket that the request came through.
+	// Routes tell the families apart by the client's address. A forwarded address says nothing about the socket that the request came through.
 	forwarded := l.ProxyProtocol != nil || l.WebSocket.TrustForwarded != nil
-	onlyIPv4, displaced := without(f.ipv4, f.ipv6), f.displaced()
-	if !forwarded && (len(displaced) > 0 || slices.ContainsFunc(onlyIPv4, im.hasAddressRules)) {
+	onlyIPv4, differing := without(f.ipv4, f.ipv6), f.differingIPv6Sites()
+	if !forwarded && (len(differing) > 0 || slices.ContainsFunc(onlyIPv4, im.hasAddressRules)) {
 		im.Detail(f.ipv6[0].server.place(), "the servers or the default server at this port differ between IPv4 and IPv6, so IPv6 "+
 			"clients get their own routes, which come first")
-		return f
+		return true
 	}
 	for _, s := range onlyIPv4 {
 		switch {
 		case im.hasAddressRules(s) && im.admitsIPv6(s, l):
 			im.noteLooser(s.server, "this server listens only on IPv4, but IPv6 clients would reach it too, and its address rules do not "+
 				"refuse them all; %s", cannotSeparate)
-		case !s.left && !s.shadowed:
+		case !s.staysInNginx && !s.unreachable:
 			im.note(s.server, "this server listens only on IPv4, but shares its listener with [::], so it also gets IPv6 clients")
 		}
 	}
-	for _, s := range displaced {
-		im.noteDisplaced(s, f)
+	for _, s := range differing {
+		im.noteRoutedLikeIPv4(s, f)
 	}
-	return families{}
+	return false
 }
 
 const cannotSeparate = "behind a load balancer, mqedge cannot tell whether a request arrives over IPv4 or IPv6"
 
-// noteDisplaced reports a site whose IPv6 clients are routed like IPv4 clients, although nginx treats them differently.
-func (im *importer) noteDisplaced(s *site, f families) {
+// noteRoutedLikeIPv4 reports a site whose IPv6 clients are routed like IPv4 clients, although nginx treats them differently.
+func (im *importer) noteRoutedLikeIPv4(s *site, f families) {
 	const others = "some IPv6 clients of this server get the server that nginx chooses for IPv4"
-	losesNames, replacement := f.namesOfIPv4().hasAny(s), f.ipv4[0]
-	servedByName := s.routes != nil && !s.names.none() && !im.hasAddressRules(s)
-	// The default server for IPv4 then only gains IPv6, which has its own note.
-	replacementGains := !slices.Contains(f.ipv6, replacement) && (s.left || servedByName)
+	ipv4Default := f.ipv4[0]
+	losesNames := f.ipv4OnlyNames().hasAny(s) // An IPv4-only site has one of the names of s, and may take its requests.
+	servedByName := !s.servesNothing() && !s.names.none() && !im.hasAddressRules(s)
+	// The caller has noted that an IPv4-only default server gains IPv6 clients. A plain note then suffices if s stays in nginx, or is
+	// still reachable by name without address rules.
+	defaultGainsIPv6 := !slices.Contains(f.ipv6, ipv4Default) && (s.staysInNginx || servedByName)
+	isIPv6Default := s == f.ipv6[0]
+	// Either the IPv4 default server now refuses unknown hosts over IPv6 too, or s refuses its own names over IPv4 too.
+	onlyAddsRefusals := !losesNames && (ipv4Default.servesNothing() || !isIPv6Default)
 	switch {
-	case s.routes != nil && !slices.Contains(f.ipv4, s):
+	case !s.servesNothing() && !slices.Contains(f.ipv4, s):
 		im.noteLooser(s.server, "this server listens only on IPv6, but would share its routes with IPv4; %s", cannotSeparate)
-	case !losesNames && (replacement.routes == nil || s != f.ipv6[0]):
+	case onlyAddsRefusals:
 		im.noteStricter(s.server, "some clients that nginx refuses over only one of IPv4 and IPv6 are refused over both; %s", cannotSeparate)
-	case !losesNames && replacementGains:
+	case !losesNames && defaultGainsIPv6:
 		im.note(s.server, "%s; %s", others, cannotSeparate)
-	case im.isOpen(s):
+	case im.isUnrestricted(s): // The site has no rules that its clients could avoid.
 		im.noteStricter(s.server, "%s; %s", others, cannotSeparate)
 	default:
 		im.noteLooser(s.server, "%s, and so avoid its rules; %s", others, cannotSeparate)
 	}
 }
 
-// displaced returns the IPv6 sites that do not have the same role for IPv4: they are absent, are not its default server, or share a name
-// with a site that only IPv4 has.
-func (f families) displaced() []*site {
-	taken := f.namesOfIPv4()
+// differingIPv6Sites returns the IPv6 sites that get other requests over IPv6 than over IPv4. Such a site is the default server only
+// for IPv6, shares a name with an IPv4-only site, or does not listen on IPv4.
+func (f families) differingIPv6Sites() []*site {
+	taken := f.ipv4OnlyNames()
 	return slicesx.Filter(f.ipv6, func(s *site) bool {
 		onlyDefaultHere := s == f.ipv6[0] && s != f.ipv4[0]
-		return !s.shadowed && (onlyDefaultHere || taken.hasAny(s) || !slices.Contains(f.ipv4, s))
+		return !s.unreachable && (onlyDefaultHere || taken.hasAny(s) || !slices.Contains(f.ipv4, s))
 	})
 }
 
@@ -141,8 +147,7 @@ func (set nameSet) hasAny(s *site) bool {
 	return slices.ContainsFunc(s.names.all(), func(name string) bool { return set[name] })
 }
 
-// namesOfIPv4 returns the names of the sites that listen only on IPv4.
-func (f families) namesOfIPv4() nameSet {
+func (f families) ipv4OnlyNames() nameSet {
 	names := nameSet{}
 	for _, s := range without(f.ipv4, f.ipv6) {
 		for _, name := range s.names.all() {
@@ -154,7 +159,7 @@ func (f families) namesOfIPv4() nameSet {
 
 // hasAddressRules reports whether a site passes on some requests only from certain addresses.
 func (im *importer) hasAddressRules(s *site) bool {
-	return slices.ContainsFunc(s.passing(), func(location *directive) bool { return !im.served(location).Not().Empty() })
+	return slices.ContainsFunc(s.proxyingLocations(), func(location *directive) bool { return excludesSome(im.allowedClients(location)) })
 }
 
 // admitsIPv6 reports whether an IPv6 peer could get past the address rules of a site, by its own address or by one that it forwards.
@@ -163,8 +168,8 @@ func (im *importer) admitsIPv6(s *site, l *configs.Listener) bool {
 	if l.ProxyProtocol != nil {
 		peers = peers.Or(convert.From(l.ProxyProtocol.Trust...))
 	}
-	for _, location := range s.passing() {
-		if served := im.served(location); !served.Not().Empty() {
+	for _, location := range s.proxyingLocations() {
+		if served := im.allowedClients(location); excludesSome(served) {
 			peers = peers.Or(served)
 		}
 	}
@@ -173,37 +178,39 @@ func (im *importer) admitsIPv6(s *site, l *configs.Listener) bool {
 
 // noteFamilyOptions reports ssl and proxy_protocol if only one of the two wildcard addresses has them, because the listener has them
 // for both.
-func (im *importer) noteFamilyOptions(key string, claimed []listen, l *configs.Listener) {
-	for _, ipv6 := range []bool{false, true} {
-		i := slices.IndexFunc(claimed, func(k listen) bool { return k.key() == key && k.isAnyIPv6() == ipv6 })
+func (im *importer) noteFamilyOptions(key string, listens []listen, l *configs.Listener) {
+	for _, anyIPv6 := range []bool{false, true} {
+		i := slices.IndexFunc(listens, func(k listen) bool { return k.addressKey() == key && k.isAnyIPv6() == anyIPv6 })
 		if i < 0 {
 			continue
 		}
-		gains := func(option string) bool { return im.hasOption(key, !ipv6, option) && !im.hasOption(key, ipv6, option) }
+		gains := func(option string) bool {
+			return im.hasOption(key, !anyIPv6, option) && !im.hasOption(key, anyIPv6, option)
+		}
 		peers := allIPv4()
-		if ipv6 {
+		if anyIPv6 {
 			peers = allIPv6()
 		}
 		if gains("ssl") {
-			im.noteStricter(claimed[i].from, "IPv4 and IPv6 share one listener, so the clients of this address need TLS too")
+			im.noteStricter(listens[i].from, "IPv4 and IPv6 share one listener, so the clients of this address need TLS too")
 		}
 		if gains("proxy_protocol") && l.ProxyProtocol != nil && !peers.And(convert.From(l.ProxyProtocol.Trust...)).Empty() {
-			im.noteLooser(claimed[i].from, "IPv4 and IPv6 share one listener, so trusted peers could claim any address in a PROXY header here too")
+			im.noteLooser(listens[i].from, "IPv4 and IPv6 share one listener, so trusted peers could claim any address in a PROXY header here too")
 		}
 	}
 }
 
-func (im *importer) hasOption(key string, ipv6 bool, option string) bool {
-	return slices.ContainsFunc(im.at[key], func(s *site) bool {
-		return slices.ContainsFunc(s.listensAt(key, ipv6), func(l listen) bool { return slices.Contains(l.from.args, option) })
+func (im *importer) hasOption(key string, anyIPv6 bool, option string) bool {
+	return slices.ContainsFunc(im.sitesByAddress[key], func(s *site) bool {
+		return slices.ContainsFunc(s.listensAt(key, anyIPv6), func(l listen) bool { return slices.Contains(l.from.args, option) })
 	})
 }
 
-// membersFor returns the members that stand for some sites, in the order of these.
-func membersFor(sites []*site, members []*member) (found []*member) {
+// listenerSitesFor returns the candidates that belong to sites, in the order of sites.
+func listenerSitesFor(sites []*site, candidates []*listenerSite) (found []*listenerSite) {
 	for _, s := range sites {
-		if i := slices.IndexFunc(members, func(m *member) bool { return m.site == s }); i >= 0 {
-			found = append(found, members[i])
+		if i := slices.IndexFunc(candidates, func(m *listenerSite) bool { return m.site == s }); i >= 0 {
+			found = append(found, candidates[i])
 		}
 	}
 	return found
@@ -224,10 +231,10 @@ func limitToIPv6(l *configs.Listener) {
 	l.Routes, l.Upstream = nil, ""
 	for _, r := range routes {
 		if l.Protocol == "grpc" && !r.Refuse && r.Host == nil && r.Paths() == nil {
-			r.Path = []string{"/*"} // See convert.AddCalls.
+			r.Path = []string{"/*"} // Without a path or host, an auto listener would take every matching HTTP/2 connection for gRPC.
 		}
-		if narrowed, some := convert.Both(r, ipv6); some {
-			l.Routes = append(l.Routes, narrowed)
+		if intersection, hasClients := convert.Both(r, ipv6); hasClients {
+			l.Routes = append(l.Routes, intersection)
 		}
 	}
 }

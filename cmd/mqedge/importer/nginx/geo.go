@@ -27,7 +27,7 @@ func (d *directive) networks() (effective []network, others []*directive) {
 		case !ok:
 			others = append(others, e)
 		case formOf(e.name) == mappedIPv4:
-			e.remark("this entry never matches in nginx, because geo compares IPv4 clients only with IPv4 networks, so it is skipped")
+			e.deferNote("this entry never matches in nginx, because geo compares IPv4 clients only with IPv4 networks, so it is skipped")
 		default:
 			prefixes = []netip.Prefix{p}
 		}
@@ -40,7 +40,7 @@ func (d *directive) networks() (effective []network, others []*directive) {
 		case winner == n.entry:
 			effective = append(effective, n)
 		case n.entry.name != "default" && winner.args[0] != n.entry.args[0]:
-			n.entry.remark("this entry never matches in nginx, because the later entry %s replaces it, so it is skipped",
+			n.entry.deferNote("this entry never matches in nginx, because the later entry %s replaces it, so it is skipped",
 				convert.Quote(winner.name))
 		}
 	}
@@ -54,29 +54,29 @@ func (d *directive) networksByWidth() (all []network, ok bool) {
 	return all, others == nil
 }
 
-// values returns the clients for each value of a geo block, or nil if there is no block or it has more than networks.
-func (d *directive) values() map[string]convert.Addresses {
+// clientsByValue returns the clients for each value of a geo block, or nil if there is no block or an entry is not a network.
+func (d *directive) clientsByValue() map[string]convert.Addresses {
 	if d == nil {
 		return nil
 	}
-	if d.clients != nil {
-		return d.clients
+	if d.geoCache != nil {
+		return d.geoCache
 	}
 	networks, ok := d.networksByWidth()
 	if !ok {
 		return nil
 	}
-	d.clients = map[string]convert.Addresses{}
+	d.geoCache = map[string]convert.Addresses{}
 	rest := convert.Everyone()
 	for _, n := range slices.Backward(networks) { // The narrowest network decides.
 		addresses, value := convert.From(n.prefix), n.entry.args[0]
-		d.clients[value] = d.clients[value].Or(addresses.And(rest))
+		d.geoCache[value] = d.geoCache[value].Or(addresses.And(rest))
 		rest = rest.Without(addresses)
 	}
 	if !rest.Empty() {
-		d.clients[""] = d.clients[""].Or(rest)
+		d.geoCache[""] = d.geoCache[""].Or(rest)
 	}
-	return d.clients
+	return d.geoCache
 }
 
 // entryWithoutAddress returns the entry of a geo block for an empty variable, or nil. nginx looks up 255.255.255.255 in its place.

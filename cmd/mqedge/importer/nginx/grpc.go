@@ -8,8 +8,8 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// aboutHooks returns a text which shows that calls are those of EMQX's ExHook, or "".
-func aboutHooks(r webRoute) string {
+// exHookEvidence returns a name, path or comment which suggests that a gRPC location serves EMQX's ExHook, or "".
+func exHookEvidence(r webRoute) string {
 	server, location := serverOf(r.location), r.location
 	texts, commented := []string{r.pass.args[0]}, []*directive{location, server}
 	if t := r.target; t != nil {
@@ -43,28 +43,28 @@ func (s *site) hookLocations() (found []*directive) {
 		if i := slices.IndexFunc(s.routes, func(r webRoute) bool { return r.location == location && r.pass != nil }); i >= 0 {
 			r = s.routes[i]
 		}
-		if aboutHooks(r) != "" {
+		if exHookEvidence(r) != "" {
 			found = append(found, location)
 		}
 	}
 	return found
 }
 
-// leadCalls adds the calls of some sites to a listener that already has the routes for their other requests.
-func (im *importer) leadCalls(sites []*member, apart families, l *configs.Listener) {
-	calls := *l
-	calls.Protocol, calls.Routes, calls.RequestHeaders = "grpc", nil, nil
-	im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return r.calls }), apart, &calls)
-	convert.AddCalls(l, &calls)
+// addGRPCRoutes adds the gRPC routes of some sites to a listener that already has the routes for their other requests.
+func (im *importer) addGRPCRoutes(sites []*listenerSite, byFamily families, l *configs.Listener) {
+	grpcListener := *l
+	grpcListener.Protocol, grpcListener.Routes, grpcListener.RequestHeaders = "grpc", nil, nil
+	im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return r.isGRPC }), byFamily, &grpcListener)
+	convert.AddCalls(l, &grpcListener)
 	for _, s := range sites {
-		if s.calls && !s.refused {
+		if s.hasGRPC && !s.refused {
 			im.noteStricter(s.server, "%s", convert.SharedWithCalls)
 		}
 	}
 }
 
-// refusingAllBut returns copies of sites whose locations refuse their requests, except for those that are kept.
-func refusingAllBut(sites []*member, keep func(webRoute) bool) (copies []*member) {
+// refusingAllBut returns copies of sites in which each route refuses its requests, unless keep returns true for it.
+func refusingAllBut(sites []*listenerSite, keep func(webRoute) bool) (copies []*listenerSite) {
 	for _, s := range sites {
 		c := *s
 		c.routes = slices.Clone(s.routes)
@@ -79,42 +79,43 @@ func refusingAllBut(sites []*member, keep func(webRoute) bool) (copies []*member
 	return copies
 }
 
-// useCalls returns the name of the upstream for the target of a location.
-func (im *importer) useCalls(c webRoute, l *configs.Listener) string {
-	u, comments := configs.DefaultUpstream(), map[string]string{"": im.Origin(c.target.from.place())}
-	t, s := c.target, c.location
+// addGRPCUpstream adds the upstream for a location with grpc_pass, unless an equal one exists, and returns its name.
+func (im *importer) addGRPCUpstream(r webRoute, l *configs.Listener) string {
+	u, comments := configs.DefaultUpstream(), map[string]string{sectionComment: im.Origin(r.target.from.place())}
+	t, location := r.target, r.location
 	u.DNS = t.dns
 	u.Endpoints, u.Health.Passive = t.endpoints, t.passive
-	u.ConnectTimeout, _ = im.duration(s, "grpc_connect_timeout", u.ConnectTimeout)
-	if c.secure {
-		u.TLS = im.upstreamTLS(s, c.pass, "grpc_ssl", t)
+	u.ConnectTimeout, _ = im.duration(location, "grpc_connect_timeout", u.ConnectTimeout)
+	if r.secure {
+		u.TLS = im.upstreamTLS(location, r.pass, "grpc_ssl", t)
 	}
-	u.SourceAddresses = im.source(s, "grpc_bind")
-	u.TCP.KeepAlive = im.probes(s, "grpc_socket_keepalive", u.TCP.KeepAlive)
-	tries := im.tries(s, "grpc_next_upstream", comments)
-	u.Authority = im.authority(c, &u)
-	if hooks := aboutHooks(c); hooks != "" {
-		im.note(c.pass, "imported with exhook: {}, because %q suggests EMQX's hooks; remove that key if this is another gRPC service",
+	u.SourceAddresses = im.source(location, "grpc_bind")
+	u.TCP.KeepAlive = im.probes(location, "grpc_socket_keepalive", u.TCP.KeepAlive)
+	tries := im.tries(location, "grpc_next_upstream", comments)
+	u.Authority = im.authority(r, &u)
+	if hooks := exHookEvidence(r); hooks != "" {
+		im.note(r.pass, "imported with exhook: {}, because %q suggests EMQX's hooks; remove that key if this is another gRPC service",
 			strings.TrimSpace(hooks))
-		im.useHooks(s, &u, tries, comments)
+		im.configureExHook(location, &u, tries, comments)
 	} else {
-		im.note(c.pass, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
-		if d := im.one(s, "grpc_read_timeout"); d != nil {
+		im.note(r.pass, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
+		if d := im.soleDirective(location, "grpc_read_timeout"); d != nil {
 			im.note(d, "%s", convert.NoCallTimeout)
 		}
 		u.Tries = tries
 	}
-	return im.upstreamFor(s, t, &u, comments, l)
+	return im.upstreamFor(location, t, &u, comments, l)
 }
 
-// useHooks sets what is specific to an upstream for EMQX's hooks.
-func (im *importer) useHooks(s *directive, u *configs.Upstream, tries int, comments map[string]string) {
+// configureExHook sets what is specific to an upstream for EMQX's hooks. If tries is 0 (unlimited), exhook.retries keeps its default.
+func (im *importer) configureExHook(location *directive, u *configs.Upstream, tries int, comments map[string]string) {
 	x := configs.DefaultExHook()
 	if tries > 0 {
-		x.Retries = min(tries-1, 10)
+		const maxExHookRetries = 10
+		x.Retries = min(tries-1, maxExHookRetries)
 	}
 	delete(comments, ".tries")
-	if limit, d := im.duration(s, "grpc_read_timeout", 0); d != nil {
+	if limit, d := im.duration(location, "grpc_read_timeout", 0); d != nil {
 		x.Timeout = limit
 		comments[".exhook.timeout"] = im.Origin(d.place())
 	}

@@ -32,9 +32,9 @@ func (r webRoute) expand(value string) string {
 	return anyVariable.ReplaceAllStringFunc(value, func(v string) string { return cmp.Or(known[variable(v)], v) })
 }
 
-// host returns the Host that nginx sends, and the directive that decides it. A block that sets any header inherits none, not even Host.
+// host returns the Host that nginx sends, and the directive that decides it. setter is proxy_set_header or grpc_set_header.
 func (r webRoute) host(setter string) (string, *directive) {
-	for _, d := range r.location.inherited(setter) {
+	for _, d := range r.location.inherited(setter) { // As in nginx, a block that sets any header inherits none, not even Host.
 		if len(d.args) == 2 && strings.EqualFold(d.args[0], "Host") {
 			return r.expand(d.args[1]), d
 		}
@@ -57,7 +57,7 @@ func (im *importer) hostHeader(r webRoute) string {
 	return host
 }
 
-// authority returns the value for that key of an upstream for calls, or "" if nginx sends what mqedge does by default.
+// authority returns the authority setting of a gRPC upstream, or "" if nginx sends what mqedge does by default.
 func (im *importer) authority(r webRoute, u *configs.Upstream) string {
 	host, d := r.host("grpc_set_header")
 	switch _, valid := convert.Address(withPort(host, r.secure)); {

@@ -9,22 +9,23 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// http imports what EMQX uses of an http block. The rest needs an HTTP server.
+// http imports the servers of an http block that only proxy, redirect or refuse requests. A server for MQTT or gRPC is imported even if
+// parts of it are lost. The others are left out, and stay in nginx.
 func (im *importer) http(http *directive) {
 	im.readUpstreams(http)
 	im.readVariables(http)
 	im.replaceConstants(http)
 	im.readSites(http)
 	for _, server := range http.named("server") {
-		if !im.redirects(server) {
-			im.forwards(server)
+		if !im.importIfRedirectOnly(server) {
+			im.importSite(server)
 		}
 	}
 	// The block needs no note of its own, because the note of each server that is left out says to keep nginx for it.
 	for _, server := range http.named("server") {
 		im.noteStatusPages(server)
-		if s := im.sites[server]; s.left {
-			im.leaveOut(s)
+		if s := im.sites[server]; s.staysInNginx {
+			im.noteLeftOut(s)
 		}
 	}
 }
@@ -48,7 +49,7 @@ func (im *importer) webTarget(pass *directive) (t *target, secure bool, why stri
 	}
 	secure = strings.EqualFold(scheme, "https") || strings.EqualFold(scheme, "grpcs")
 	to, _ = splitURI(to)
-	if im.blocks[to] == nil && !strings.Contains(to, "$") && !strings.HasPrefix(to, "unix:") {
+	if im.upstreamBlocks[to] == nil && !strings.Contains(to, "$") && !strings.HasPrefix(to, "unix:") {
 		to = withPort(to, secure)
 	}
 	t, why = im.targetOf(pass, to)
@@ -66,26 +67,26 @@ func withPort(host string, secure bool) string {
 	return host + ":80"
 }
 
-// useWeb returns the name of the upstream for a location with proxy_pass.
-func (im *importer) useWeb(r webRoute, l *configs.Listener) string {
-	u, comments := configs.DefaultUpstream(), map[string]string{"": im.Origin(r.target.from.place())}
-	t, s := r.target, r.location
+// addHTTPUpstream adds the upstream for a location with proxy_pass, unless an equal one exists, and returns its name.
+func (im *importer) addHTTPUpstream(r webRoute, l *configs.Listener) string {
+	u, comments := configs.DefaultUpstream(), map[string]string{sectionComment: im.Origin(r.target.from.place())}
+	t, location := r.target, r.location
 	u.DNS = t.dns
 	u.Endpoints, u.Health.Passive = t.endpoints, t.passive
-	u.ConnectTimeout, _ = im.duration(s, "proxy_connect_timeout", u.ConnectTimeout)
+	u.ConnectTimeout, _ = im.duration(location, "proxy_connect_timeout", u.ConnectTimeout)
 	if l.Protocol == "http" {
-		u.ResponseTimeout = im.orDefault(s, "proxy_read_timeout", time.Minute, ".response_timeout", comments)
+		u.ResponseTimeout = im.orDefault(location, "proxy_read_timeout", time.Minute, ".response_timeout", comments)
 	}
-	u.Tries = im.tries(s, "proxy_next_upstream", comments)
-	u.SourceAddresses = im.source(s, "proxy_bind")
-	u.TCP.KeepAlive = im.probes(s, "proxy_socket_keepalive", u.TCP.KeepAlive)
+	u.Tries = im.tries(location, "proxy_next_upstream", comments)
+	u.SourceAddresses = im.source(location, "proxy_bind")
+	u.TCP.KeepAlive = im.probes(location, "proxy_socket_keepalive", u.TCP.KeepAlive)
 	if r.secure {
-		u.TLS = im.upstreamTLS(s, r.pass, "proxy_ssl", t)
+		u.TLS = im.upstreamTLS(location, r.pass, "proxy_ssl", t)
 	}
-	return im.upstreamFor(s, t, &u, comments, l)
+	return im.upstreamFor(location, t, &u, comments, l)
 }
 
-// isRoot reports whether a location is for all paths without their own location.
+// isRoot reports whether a location's path is /. It ignores the modifier, so "location = /" counts too.
 func isRoot(location *directive) bool {
 	return len(location.args) > 0 && path.Clean(location.args[len(location.args)-1]) == "/"
 }

@@ -2,8 +2,8 @@ package nginx
 
 import "github.com/mqedge/mqedge/configs"
 
-// identity translates mqtt_set_connect with a field of the client's certificate to tls.identity. Other uses remain a risk by the table.
-func (im *importer) identity(server *directive, l *configs.Listener) {
+// importCertIdentity translates mqtt_set_connect with a field of the client's certificate to tls.identity. The audit reports other uses.
+func (im *importer) importCertIdentity(server *directive, l *configs.Listener) {
 	fields := map[string]string{"ssl_client_serial": "serial", "ssl_client_s_dn": "subject", "ssl_client_s_dn_cn": "cn"}
 	for _, d := range server.inherited("mqtt_set_connect") {
 		if len(d.args) != 2 || d.args[0] != "clientid" && d.args[0] != "username" || fields[variable(d.args[1])] == "" {

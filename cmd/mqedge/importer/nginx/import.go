@@ -20,40 +20,43 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 		return nil, err
 	}
 	im := importer{
-		Draft: draft, protocol: o.Protocol, forImage: o.ForImage,
-		blocks: map[string]*directive{}, targets: map[*directive]*target{}, made: map[string]string{}, variables: map[string]*definition{}, redirecting: map[string]bool{},
-		outer: map[*directive][]*directive{}, audited: map[*directive]bool{}, sockets: map[string][]socket{}, dualStack: map[string]bool{},
-		members: map[*directive]convert.Stream{}, zoneLimits: map[*directive][]zoneLimit{}, limitsOf: map[*configs.Listener][]zoneLimit{},
+		Draft: draft, protocolFlag: o.Protocol, forImage: o.ForImage,
+		upstreamBlocks: map[string]*directive{}, targets: map[*directive]*target{}, upstreamNames: map[string]string{},
+		variables: map[string]*definition{}, redirecting: map[string]bool{}, inheritables: map[*directive][]*directive{},
+		usedByImport: map[*directive]bool{}, sockets: map[string][]socket{}, dualStack: map[string]bool{},
+		upstreamEvidence: map[*directive]convert.Stream{}, zoneLimits: map[*directive][]zoneLimit{},
+		limitsOf: map[*configs.Listener][]zoneLimit{},
 	}
-	streams, https := root.named("stream"), root.named("http")
-	for _, block := range slices.Concat(streams, https) {
+	streams, httpBlocks := root.named("stream"), root.named("http")
+	for _, block := range slices.Concat(streams, httpBlocks) {
 		im.readSockets(block)
 	}
 	im.errorLog(root, streams)
 	im.noteRenewals(root)
 	for _, stream := range streams {
 		im.stream(stream)
-		im.account(stream)
+		im.recordOriginals(stream)
 	}
-	for _, http := range https {
+	for _, http := range httpBlocks {
 		im.http(http)
-		im.account(http)
+		im.recordOriginals(http)
 	}
 	for _, mail := range root.named("mail") {
-		im.account(mail)
+		im.recordOriginals(mail)
 	}
 	im.noteSharedZones()
 	im.accessLog(streams)
 	im.noteUnread(root)
 	im.noteLists(root)
-	result := im.Finish(file, "nginx", "nginx.conf:12")
-	if im.Empty() && result.LostBrokers == nil {
-		return result, nothing(file, streams, result.Notes)
+	const exampleOrigin = "nginx.conf:12" // For the header of the result.
+	result := im.Finish(file, "nginx", exampleOrigin)
+	if im.Empty() && result.LostBrokers == nil { // The caller has a better error for left-out servers that lead to a broker.
+		return result, nothingImportedError(file, streams, result.Notes)
 	}
 	return result, nil
 }
 
-func nothing(file string, streams []*directive, notes []convert.Note) error {
+func nothingImportedError(file string, streams []*directive, notes []convert.Note) error {
 	switch {
 	case len(notes) > 0 && len(streams) > 0:
 		return fmt.Errorf("%s: %w: no server in stream {} could be imported", file, convert.ErrNothing)
@@ -64,36 +67,36 @@ func nothing(file string, streams []*directive, notes []convert.Note) error {
 		file, convert.ErrNothing)
 }
 
-// importer collects the result.
+// importer holds the state of one import. After it has translated a server, an audit (audit.go) reports the directives that are lost.
 type importer struct {
 	*convert.Draft
-	protocol string
-	forImage bool
+	protocolFlag string
+	forImage     bool
 
-	blocks    map[string]*directive  // upstreams of the current stream block, by name
-	targets   map[*directive]*target // by upstream
-	made      map[string]string      // names of upstreams, by their content
-	scripts   []*directive           // js_set directives of the current stream block
-	variables map[string]*definition // that map, geo and split_clients of the current stream block set
+	upstreamBlocks map[string]*directive  // The upstreams of the current stream or http block, by name.
+	targets        map[*directive]*target // The parsed form of each upstream block.
+	upstreamNames  map[string]string      // The names of the added upstreams, by their content.
+	scripts        []*directive           // The js_set directives of the last stream block.
+	variables      map[string]*definition // The map, geo and split_clients blocks of the current stream or http block, by variable.
 
-	behind, direct int // listeners for which nginx takes $remote_addr from PROXY headers, and others
+	realIPListeners, peerIPListeners int // The numbers of listeners whose $remote_addr nginx takes from a PROXY header, and from the peer.
 
-	outer     map[*directive][]*directive   // See inheritable.
-	audited   map[*directive]bool           // What is in the scope of an imported server.
-	sockets   map[string][]socket           // The addresses of all servers, by port.
-	dualStack map[string]bool               // The addresses with ipv6only=off.
-	members   map[*directive]convert.Stream // The names and ports of upstreams.
+	inheritables     map[*directive][]*directive   // The results of inheritable, by block.
+	usedByImport     map[*directive]bool           // The directives that apply to an imported server.
+	sockets          map[string][]socket           // The addresses of all servers, by port.
+	dualStack        map[string]bool               // The addresses with ipv6only=off.
+	upstreamEvidence map[*directive]convert.Stream // The host names and ports in each upstream block.
 
 	zoneLimits map[*directive][]zoneLimit        // The imported limits of each server or location.
 	limitsOf   map[*configs.Listener][]zoneLimit // The imported limits of each listener that proxies clients.
 
-	redirecting map[string]bool // addresses whose clients are redirected to https
+	redirecting map[string]bool // The addresses whose clients are redirected to https.
 
-	sites map[*directive]*site // by server of the current http block
-	at    map[string][]*site   // by address
+	sites          map[*directive]*site // The servers of the current http block.
+	sitesByAddress map[string][]*site   // The same sites, by addressKey.
 
-	secure, headed map[string]bool // addresses in http that some server has ssl or proxy_protocol for
-	done           map[string]bool // addresses in http whose sites have a listener, or cannot have one
+	hasSSL, hasProxyProtocol map[string]bool // Whether any http server has this listen option, by addressKey.
+	doneAddresses            map[string]bool // The addressKeys whose sites have a listener, or cannot have one.
 }
 
 // wrapFragment puts the content of a file that is meant to be included in stream or http into such a block.
@@ -129,15 +132,15 @@ func (im *importer) stream(stream *directive) {
 
 // readUpstreams records the upstreams of a block by name.
 func (im *importer) readUpstreams(block *directive) {
-	clear(im.blocks)
+	clear(im.upstreamBlocks)
 	for _, u := range block.named("upstream") {
 		switch {
 		case len(u.args) != 1 || u.block == nil:
 			// The audit reports it.
-		case im.blocks[u.args[0]] != nil:
-			im.blocks[u.args[0]].risk("nginx does not allow two upstreams with this name, and the one on line %d is not imported", u.line)
+		case im.upstreamBlocks[u.args[0]] != nil:
+			im.upstreamBlocks[u.args[0]].risk("nginx does not allow two upstreams with this name, and the one on line %d is not imported", u.line)
 		default:
-			im.blocks[u.args[0]] = u
+			im.upstreamBlocks[u.args[0]] = u
 		}
 	}
 }

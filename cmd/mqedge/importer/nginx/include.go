@@ -24,7 +24,7 @@ type assembler struct {
 	files []crossplane.Config // The first is the main file.
 	glob  func(pattern string) ([]string, error)
 
-	order     int      // The order of the last directive.
+	order     int      // The running number of the last directive.
 	including []string // The files that are being added.
 	above     []string // The comments since the last block.
 }
@@ -66,23 +66,23 @@ func (a *assembler) include(d *directive, files []crossplane.Config) {
 	}
 }
 
-// filesOf returns the files that a directive includes. indices has those that the parser has read.
+// filesOf returns the files that a directive includes. indices are the positions in a.files of the files that the parser has read for it.
 func (a *assembler) filesOf(d *directive, indices []int) (files []crossplane.Config) {
 	for _, i := range indices {
 		files = append(files, a.files[i])
 	}
-	if d.name != "include" || len(d.args) != 1 || !d.parent.setsVariable() {
+	if d.name != "include" || len(d.args) != 1 || !d.parent.isVariableBlock() {
 		return files
 	}
-	files, err := a.readTables(d.args[0])
+	files, err := a.readMapIncludes(d.args[0])
 	if err != nil {
-		d.unread = err.Error()
+		d.readFailure = err.Error()
 	}
 	return files
 }
 
-// readTables parses the files of an include in a map or geo.
-func (a *assembler) readTables(path string) (files []crossplane.Config, err error) {
+// readMapIncludes parses the files that a map or geo includes.
+func (a *assembler) readMapIncludes(path string) (files []crossplane.Config, err error) {
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(filepath.Dir(a.files[0].File), path)
 	}
@@ -93,7 +93,7 @@ func (a *assembler) readTables(path string) (files []crossplane.Config, err erro
 		}
 	}
 	for _, name := range names {
-		payload, err := a.readTable(name)
+		payload, err := a.readMapInclude(name)
 		if err != nil {
 			return nil, err
 		}
@@ -102,7 +102,7 @@ func (a *assembler) readTables(path string) (files []crossplane.Config, err erro
 	return files, nil
 }
 
-func (a *assembler) readTable(file string) (*crossplane.Payload, error) {
+func (a *assembler) readMapInclude(file string) (*crossplane.Payload, error) {
 	if slices.Contains(a.including, file) {
 		return nil, fmt.Errorf("%s: the file includes itself", file)
 	}

@@ -7,31 +7,32 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// inexactKey is a key of a map that a route matches differently. Whether that is looser depends on the final destinations, which can come
-// from further maps.
+// inexactKey is a key of an nginx map whose imported route does not match exactly the same clients. Either the route is wider, as when
+// ~^dev\d+$ becomes dev*, or it is case-sensitive where nginx is not.
+// Whether that admits more clients than nginx depends on the final destinations, which can come from further maps.
 type inexactKey struct {
-	from      *directive
-	wider     string // It says why the route takes more clients than the key. If it is "", the route lacks some spellings instead.
-	condition string // The condition of the route that lacks them.
+	from     *directive
+	whyWider string // Why the route matches more clients than the key. It is "" if the difference is case sensitivity.
+	routeKey string // The case-sensitive condition of the route: client_id or username.
 }
 
-// noteInexact reports the inexact keys among the choices of a server.
+// noteInexact reports the inexact keys among choices: a proxy_pass's possible values, in route order.
 func (im *importer) noteInexact(choices []choice) {
 	var refusalFollows, upstreamFollows bool
 	for _, c := range slices.Backward(choices) {
-		refuses := im.leadsNowhere(c.to)
+		refuses := im.leadsNowhere(c.value)
 		for _, k := range c.inexact {
 			switch {
 			case refuses && !upstreamFollows: // The clients are refused whether or not they match.
-			case k.wider != "" && !refuses && refusalFollows:
-				im.noteLooser(k.from, "%s, which also matches clients that nginx refuses", k.wider)
-			case k.wider != "":
-				im.noteStricter(k.from, "%s, which also takes clients away from other entries or the default", k.wider)
+			case k.whyWider != "" && !refuses && refusalFollows:
+				im.noteLooser(k.from, "%s, which also matches clients that nginx refuses", k.whyWider)
+			case k.whyWider != "":
+				im.noteStricter(k.from, "%s, which also takes clients away from other entries or the default", k.whyWider)
 			case refuses:
-				im.noteLooser(k.from, "nginx ignores case here, but mqedge does not, so a refused %s is served if its case differs", k.condition)
+				im.noteLooser(k.from, "nginx ignores case here, but mqedge does not, so a refused %s is served if its case differs", k.routeKey)
 			default:
 				im.noteStricter(k.from, "nginx ignores case here, but mqedge does not, so other spellings miss their route: list each "+
-					"spelling that clients use in the routes' %s", k.condition)
+					"spelling that clients use in the routes' %s", k.routeKey)
 			}
 		}
 		refusalFollows = refusalFollows || refuses
@@ -41,24 +42,30 @@ func (im *importer) noteInexact(choices []choice) {
 
 // leadsNowhere reports whether a value is neither an upstream nor has a port, such as "" or "blocked". nginx then closes the connection.
 func (im *importer) leadsNowhere(to string) bool {
-	return im.blocks[to] == nil && !strings.ContainsAny(to, ":$")
+	return im.upstreamBlocks[to] == nil && !strings.ContainsAny(to, ":$")
 }
 
-// usualSpellings returns patterns for an expression that ignores case, in lower case and as it is written.
-func usualSpellings(expression string) (patterns []string, exact bool) {
-	if patterns, exact = convert.Patterns(expression, true); patterns == nil {
+// lowerCaseOnly makes [convert.Patterns] choose the lower case where an expression accepts both cases.
+const lowerCaseOnly = true
+
+// lowerAndWrittenPatterns returns patterns for only two spellings of a case-insensitive regular expression: lower case, and as written.
+// exact is false if the patterns also match other texts.
+func lowerAndWrittenPatterns(expression string) (patterns []string, exact bool) {
+	if patterns, exact = convert.Patterns(expression, lowerCaseOnly); patterns == nil {
 		return nil, false
 	}
-	written, writtenExact := convert.Patterns(strings.ReplaceAll(expression, "(?i)", ""), true)
+	// Without (?i), literal letters keep their case. lowerCaseOnly then affects only classes such as [Aa].
+	written, writtenExact := convert.Patterns(strings.ReplaceAll(expression, "(?i)", ""), lowerCaseOnly)
 	for _, p := range written {
-		if writtenExact == exact && !slices.Contains(patterns, p) {
+		if writtenExact == exact && !slices.Contains(patterns, p) { // The result exact must describe both spellings.
 			patterns = append(patterns, p)
 		}
 	}
 	return patterns, exact
 }
 
-// needsCapitals reports whether the lower case of some pattern is not among them.
+// needsCapitals reports whether some pattern has capitals but no lower-case twin. For example, ~^EU- does not match the server name eu-1 in
+// nginx, but its route does, because mqedge ignores the case of server names.
 func needsCapitals(patterns []string) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return !slices.Contains(patterns, strings.ToLower(p)) })
 }

@@ -11,31 +11,32 @@ import (
 
 // listen is a listen directive. If those of one server differ in more than the address, they become several listeners.
 type listen struct {
-	ssl, proxy bool
-	keepalive  time.Duration // 0: none
+	ssl, proxyProtocol bool
+	keepalive          time.Duration // The idle time before TCP keepalive probes, or 0 for no probes.
 
-	port int      // if the destination depends on it, else 0
-	ipv4 ipv4Form // likewise
+	// These two are 0 unless the destination of proxy_pass depends on them.
+	port int      // The value of $server_port.
+	ipv4 ipv4Form // How $remote_addr shows IPv4 clients: plain or IPv4-mapped.
 
-	first bool   // for clients that ask for an unknown name
-	with  string // the servers of http that share the address
+	isDefault bool   // It has the option default_server.
+	sitesKey  string // Identifies the http servers that share the address. See families.groupingKey.
 
-	from  *directive
-	binds []string
-	only6 bool // [::] without IPv4
+	from     *directive
+	binds    []string
+	ipv6Only bool // The address is [::], without IPv4.
 }
 
-// listens reads the listen directives of a server.
-func (im *importer) listens(server *directive) []listen {
+func (im *importer) parseListens(server *directive) []listen {
 	var all []listen
 	for _, d := range server.named("listen") {
-		if l, ok := im.listen(d); ok {
-			l.ssl = l.ssl || im.on(server, "ssl", false) || im.secure[l.key()] // the directive is of nginx before 1.25.1
-			l.proxy = l.proxy || im.headed[l.key()]
+		if l, ok := im.parseListen(d); ok {
+			// nginx applies ssl and proxy_protocol to all http servers at an address.
+			l.ssl = l.ssl || im.flagOn(server, "ssl", false) || im.hasSSL[l.addressKey()] // "ssl on" exists in nginx before 1.25.1.
+			l.proxyProtocol = l.proxyProtocol || im.hasProxyProtocol[l.addressKey()]
 			all = append(all, l)
 		}
 	}
-	for i := range all { // so that the addresses of IPv4 and IPv6 stay together
+	for i := range all { // Equalise the keepalive of each port, so that its IPv4 and IPv6 addresses can share a listener.
 		for _, other := range all {
 			if slices.Equal(convert.Ports(all[i].binds), convert.Ports(other.binds)) {
 				all[i].keepalive = max(all[i].keepalive, other.keepalive)
@@ -45,7 +46,7 @@ func (im *importer) listens(server *directive) []listen {
 	return all
 }
 
-func (im *importer) listen(d *directive) (l listen, ok bool) {
+func (im *importer) parseListen(d *directive) (l listen, ok bool) {
 	if len(d.args) == 0 {
 		im.noteStricter(d, "left out, because it has no address")
 		return listen{}, false
@@ -64,7 +65,7 @@ func (im *importer) listen(d *directive) (l listen, ok bool) {
 		im.noteStricter(d, "left out, because %s is not an address with a port, or has more than 256 ports", convert.Quote(d.args[0]))
 		return listen{}, false
 	}
-	l.only6 = l.isAnyIPv6() && !im.isDualStack(l)
+	l.ipv6Only = l.isAnyIPv6() && !im.isDualStack(l)
 	for _, option := range d.args[1:] {
 		im.listenOption(&l, option)
 	}
@@ -77,15 +78,15 @@ func (im *importer) listenOption(l *listen, option string) {
 	case "ssl":
 		l.ssl = true
 	case "proxy_protocol":
-		l.proxy = true
+		l.proxyProtocol = true
 	case "ipv6only": // See isDualStack.
 	case "so_keepalive":
 		l.keepalive = im.soKeepalive(l.from, value)
 	case "reuseport", "backlog", "bind", "deferred":
 		// mqedge is one process, uses the maximum backlog, and always waits for data.
 	case "default_server", "default":
-		l.first = true
-	case "http2": // always used for calls
+		l.isDefault = true
+	case "http2": // gRPC listeners always use HTTP/2.
 	case "rcvbuf", "sndbuf", "fastopen", "setfib", "accept_filter", "multipath", "spdy":
 		im.note(l.from, "%s is skipped, because mqedge has no equivalent", convert.Quote(option))
 	default:
@@ -95,7 +96,10 @@ func (im *importer) listenOption(l *listen, option string) {
 
 // soKeepalive parses on, off, or IDLE:INTERVAL:COUNT, of which each part may be missing.
 func (im *importer) soKeepalive(d *directive, value string) time.Duration {
-	const kernelKeepAlive = 2 * time.Hour
+	const (
+		kernelKeepAlive = 2 * time.Hour
+		maxKeepAlive    = 9 * time.Hour // The maximum of tcp.keepalive.
+	)
 	idle, rest, parts := strings.Cut(value, ":")
 	switch {
 	case value == "on" || parts && idle == "":
@@ -111,7 +115,7 @@ func (im *importer) soKeepalive(d *directive, value string) time.Duration {
 	if strings.Trim(rest, ":") != "" {
 		im.note(d, "only the idle time of so_keepalive is imported; mqedge repeats unanswered probes for as long as tcp.user_timeout says")
 	}
-	return min(t, 9*time.Hour)
+	return min(t, maxKeepAlive)
 }
 
 // listenBinds returns the addresses of a listen directive. In http, the port defaults to 80.
@@ -158,23 +162,24 @@ func byPort(all []listen) []listen {
 
 // sameKind reports whether two listens differ only in their address.
 func sameKind(a, b listen) bool {
-	return a.ssl == b.ssl && a.proxy == b.proxy && a.keepalive == b.keepalive && a.port == b.port && a.ipv4 == b.ipv4 && a.with == b.with
+	return a.ssl == b.ssl && a.proxyProtocol == b.proxyProtocol && a.keepalive == b.keepalive && a.port == b.port && a.ipv4 == b.ipv4 &&
+		a.sitesKey == b.sitesKey
 }
 
-// claim returns the addresses that no other listener uses.
-func (im *importer) claim(kind []listen) []string {
+// reserveBinds reserves and returns the addresses that no other listener uses. The others get a note.
+func (im *importer) reserveBinds(listens []listen) []string {
 	var all []convert.Bind
-	for _, l := range kind {
-		other := ""
+	for _, l := range listens {
+		advice := ""
 		switch {
 		case len(l.binds) > 0 && im.redirecting[l.binds[0]]:
-			other = ", and its clients are redirected to https"
+			advice = ", and its clients are redirected to https"
 		case l.ssl && l.from.section() == inStream:
-			other = "; if the servers differ only in their certificates, add these certificates to tls.certificates of that listener, " +
+			advice = "; if the servers differ only in their certificates, add these certificates to tls.certificates of that listener, " +
 				"which selects one by SNI"
 		}
 		for _, bind := range l.binds {
-			all = append(all, convert.Bind{Address: bind, At: l.from.place(), Else: other})
+			all = append(all, convert.Bind{Address: bind, At: l.from.place(), Else: advice})
 		}
 	}
 	return im.Claim(all)

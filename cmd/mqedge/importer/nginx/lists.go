@@ -8,14 +8,15 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// noteLists names the included lists of the imported servers. Programs such as fail2ban change these files and reload nginx, and the
-// result has only a copy. It must be called after the import of all servers.
+// noteLists adds a note for each included list, such as a file of deny lines, that an imported server uses. Programs such as fail2ban
+// change these files and reload nginx, but the generated configuration has only a copy. It reports whether an imported server uses anything
+// in the block, and must be called after the import of all servers.
 func (im *importer) noteLists(block *directive) (imported bool) {
-	imported = im.audited[block]
+	imported = im.usedByImport[block] // The audit visits what imported servers use.
 	lists := slices.Clone(block.inclusions)
 	for _, d := range block.block {
 		imported = im.noteLists(d) || imported
-		if d.includesPattern() && d.unread == "" { // No file matches it yet.
+		if d.includesPattern() && d.readFailure == "" { // An include without an error stays in the tree only if no file matches it.
 			lists = append(lists, inclusion{by: d, file: d.args[0]})
 		}
 	}
@@ -32,7 +33,7 @@ func (im *importer) noteList(in inclusion) {
 	if len(in.content) == 0 {
 		state = "has no entries now"
 	}
-	holdsRules := !in.by.parent.setsVariable() && in.by.parent.name != "upstream"
+	holdsRules := !in.by.parent.isVariableBlock() && in.by.parent.name != "upstream"
 	if holdsRules && in.hasOnly("deny") {
 		remedy += "; to block clients on a whole listener, it can instead write one address per line to the listener's deny_file"
 	}
@@ -47,14 +48,14 @@ var listName = regexp.MustCompile(`(?i)allow|deny|denied|block|blacklist|whiteli
 func (in inclusion) isList() bool {
 	namedAsList := listName.MatchString(filepath.Base(filepath.Dir(in.by.args[0])) + "/" + filepath.Base(in.file))
 	switch block, empty := in.by.parent, len(in.content) == 0; {
-	case block.setsVariable():
+	case block.isVariableBlock():
 		return true
 	case !slices.Contains([]string{"stream", "http", "server", "location", "upstream"}, block.name):
 		return false
 	case empty && in.by.includesPattern(): // Most hosts have an empty conf.d or default.d, so only the name can tell.
 		return namedAsList
 	case empty:
-		return !in.by.isUsual()
+		return !in.by.includesStockFile()
 	case block.name == "upstream":
 		return in.hasOnly("server")
 	case in.hasOnly("geo", "map"):

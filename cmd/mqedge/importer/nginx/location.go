@@ -12,78 +12,81 @@ import (
 // webRoute is a location with what it does to its requests.
 type webRoute struct {
 	location, pass *directive       // pass is nil unless requests get to endpoints.
-	paths          []string         // nil means all.
-	exact          bool             // The paths do not include what is below them.
+	paths          []string         // nil means all paths.
+	exact          bool             // The paths become exact_path: /a does not match /a/b, but a * is still a wildcard.
 	rewrite        *convert.Rewrite // nil if it has none that routes can express.
 	stripPath      bool
 	addPath        string
 	headers        map[string]string
 
-	target *target
-	secure bool   // The endpoints use TLS.
-	mqtt   bool   // It is for MQTT over WebSocket.
-	broker bool   // It may be.
-	calls  bool   // It is for gRPC.
-	why    string // Why its proxy_pass or grpc_pass cannot be imported.
+	target    *target
+	secure    bool // The endpoints use TLS.
+	isMQTT    bool // It is surely for MQTT over WebSocket.
+	maybeMQTT bool // It may lead to a broker.
+	isGRPC    bool
+	why       string // Why its proxy_pass or grpc_pass cannot be imported.
 
 	redirects, refuses bool    // These replace target.
-	access             *access // nil means that of the server.
+	access             *access // nil means that the server's rules apply.
 	guard              guard
 }
 
-// webRoutes reads the locations of a site into routes, in the order in which nginx tries them. secure means that its clients use TLS. It
-// returns false if the site has to stay in nginx.
-func (im *importer) webRoutes(s *site, secure bool) bool {
+// readLocations reads the locations of a site (an http server block) into routes, in the order in which nginx tries them. secure means that
+// its clients use TLS. It returns false if the site has to stay in nginx.
+func (im *importer) readLocations(s *site, secure bool) bool {
 	if refusesAll(s.server) {
 		return true
 	}
 	var routes []webRoute
 	for _, location := range locations(s.server) {
-		path := answersCheck(location)
-		if s.calls || s.healthPath != "" {
-			path = ""
+		healthPath := healthCheckPath(location)
+		if s.hasGRPC || s.healthPath != "" { // A site gets at most one health path, and a gRPC site none.
+			healthPath = ""
 		}
-		s.healthPath = cmp.Or(s.healthPath, path)
-		if len(location.args) > 0 && (path == "" || location.args[0] != "=") && !isErrorPage(location) {
+		s.healthPath = cmp.Or(s.healthPath, healthPath)
+		coveredByHealthPath := healthPath != "" && location.args[0] == "="
+		if len(location.args) > 0 && !coveredByHealthPath && !isErrorPage(location) {
 			routes = append(routes, im.readLocation(s, location, secure))
 		}
 	}
 	// A server for MQTT or gRPC is the reason for the import, so what it loses is reported as a risk. A web site can stay in nginx.
-	s.forBroker = s.calls || onlyMQTT(s.server, routes)
+	s.forMQTTOrGRPC = s.hasGRPC || onlyMQTT(s.server, routes)
 	switch d := needsNginx(s.server, routes); {
-	case d != nil && !s.forBroker:
-		return im.leaves(s, d, "")
-	case d != nil && s.calls:
-		keepOnlyCalls(routes, im.Origin(d.place()))
+	case d != nil && !s.forMQTTOrGRPC:
+		return im.keepInNginx(s, d, "")
+	case d != nil && s.hasGRPC:
+		keepOnlyGRPC(routes, im.Origin(d.place()))
 	}
-	withBroker := slices.ContainsFunc(routes, func(r webRoute) bool { return r.broker })
-	passing := len(slices.DeleteFunc(slices.Clone(routes), func(r webRoute) bool { return r.pass == nil }))
+	withBroker := slices.ContainsFunc(routes, func(r webRoute) bool { return r.maybeMQTT })
+	proxyingCount := len(slices.DeleteFunc(slices.Clone(routes), func(r webRoute) bool { return r.pass == nil }))
 	for _, r := range routes {
 		if r.pass == nil && !r.redirects && !r.refuses {
-			// A fixed response is not worth losing a broker's clients for.
-			if !s.forBroker && (!withBroker || statusOf(r.location) != "200") {
-				return im.leaves(s, contentOf(r.location), r.why)
+			// mqedge cannot serve this location. Refusing its requests is better than losing a broker's clients for a fixed response.
+			canRefuse := s.forMQTTOrGRPC || withBroker && statusOf(r.location) == "200"
+			if !canRefuse {
+				return im.keepInNginx(s, contentOf(r.location), r.why)
 			}
 			r.refuses = true
-			if path := answersCheck(r.location); path != "" && path == s.healthPath {
+			if path := healthCheckPath(r.location); path != "" && path == s.healthPath {
 				im.noteStricter(r.location, "%s becomes websocket.health_path, which is an exact path, so longer ones are refused", convert.Quote(path))
 			} else {
 				im.noteStricter(r.location, "%s, so its requests are refused: keep nginx for it", cmp.Or(r.why, "mqedge cannot do what this location does"))
 			}
 		}
-		unlike := im.readPaths(&r, passing == 1)
-		parts, unchanged := im.changePaths(r)
-		if risk := cmp.Or(unlike, unchanged); risk != "" {
-			if !s.forBroker {
-				return im.leaves(s, r.location, risk)
+		matchRisk := im.readPaths(&r, proxyingCount == 1)
+		parts, rewriteRisk := im.changePaths(r)
+		if risk := cmp.Or(matchRisk, rewriteRisk); risk != "" {
+			if !s.forMQTTOrGRPC {
+				return im.keepInNginx(s, r.location, risk)
 			}
-			if r.location.risk("%s", risk); r.pass == nil && r.paths == nil {
+			r.location.risk("%s", risk)
+			if r.pass == nil && r.paths == nil { // Without paths, this refusal or redirect would match every request.
 				continue
 			}
 		}
 		s.routes = append(s.routes, parts...)
-		if bare, needed := withoutSlash(r, parts, routes); needed {
-			s.routes = append(s.routes, bare)
+		if slashless, needed := withoutSlash(r, parts, routes); needed {
+			s.routes = append(s.routes, slashless)
 		}
 	}
 	im.sortRoutes(s.routes)
@@ -91,17 +94,18 @@ func (im *importer) webRoutes(s *site, secure bool) bool {
 	return slices.ContainsFunc(s.routes, func(r webRoute) bool { return !r.refuses })
 }
 
-// keepOnlyCalls takes the endpoints from the web locations of a gRPC server, so that the directive at a place does not cost it its calls.
-func keepOnlyCalls(routes []webRoute, place string) {
+// keepOnlyGRPC disables the proxy_pass locations of a gRPC server, so that its gRPC locations can be imported despite the unsupported
+// directive at place.
+func keepOnlyGRPC(routes []webRoute, place string) {
 	for i, r := range routes {
-		if r.pass != nil && !r.calls {
+		if r.pass != nil && !r.isGRPC {
 			routes[i] = webRoute{location: r.location, why: "mqedge cannot serve this location because of the directive at " + place}
 		}
 	}
 }
 
-// leaves records the directive for which a site stays in nginx, with a reason if there is a specific one. It returns false.
-func (im *importer) leaves(s *site, d *directive, why string) bool {
+// keepInNginx records the directive for which a site stays in nginx, with a reason if there is a specific one. It returns false.
+func (im *importer) keepInNginx(s *site, d *directive, why string) bool {
 	name := func(d *directive) string { return convert.Quote(d.name + " " + strings.Join(d.args, " ")) }
 	what := convert.Quote(d.name) // Its arguments may be secrets.
 	if d.name == "location" {
@@ -109,7 +113,8 @@ func (im *importer) leaves(s *site, d *directive, why string) bool {
 	} else if d.parent.name == "location" {
 		what += " in " + name(d.parent)
 	}
-	s.why = fmt.Sprintf("of %s at %s (%s)", what, im.Origin(d.place()), cmp.Or(why, "mqedge only proxies, redirects or refuses requests"))
+	s.why = fmt.Sprintf("of %s at %s (%s)", // This follows "left out, because".
+		what, im.Origin(d.place()), cmp.Or(why, "mqedge only proxies, redirects or refuses requests"))
 	return false
 }
 
@@ -125,36 +130,37 @@ func contentOf(location *directive) *directive {
 
 // readLocation finds out what a location does with its requests. If mqedge cannot do that, the result neither passes, redirects nor refuses.
 func (im *importer) readLocation(s *site, location *directive, secure bool) webRoute {
-	r := webRoute{location: location, refuses: refusesAll(location), calls: has(location, "grpc_pass")}
+	r := webRoute{location: location, refuses: refusesAll(location), isGRPC: has(location, "grpc_pass")}
 	name := "proxy_pass"
-	if r.calls {
+	if r.isGRPC {
 		name = "grpc_pass"
 	}
 	switch answers := location.named("return"); {
 	case r.refuses:
 	case answers != nil:
 		d := answers[0]
-		r.redirects = !s.calls && !secure && len(d.args) == 2 && strings.HasPrefix(d.args[0], "30") && (d.keepsURL() || d.namesOwnHost())
+		redirectsToHTTPS := len(d.args) == 2 && strings.HasPrefix(d.args[0], "30") && (d.keepsURL() || d.namesOwnHost())
+		r.redirects = redirectsToHTTPS && !s.hasGRPC && !secure
 	case has(location, name):
-		pass := im.one(location, name)
+		pass := im.soleDirective(location, name)
 		if pass == nil {
 			break
 		}
 		if r.target, r.secure, r.why = im.webTarget(pass); r.target == nil {
 			break
 		}
-		r.pass, r.guard = pass, im.guardOf(location, im.formsIn(location))
-		if !r.calls {
-			r.rewrite = ownRewrite(location)
+		r.pass, r.guard = pass, im.guardFromIfs(location, im.ipv4FormsIn(location))
+		if !r.isGRPC {
+			r.rewrite = translateRewrite(location)
 		}
-		r.mqtt, r.broker = im.isMQTT(location), im.toBroker(location)
+		r.isMQTT, r.maybeMQTT = im.isMQTT(location), im.mayReachBroker(location)
 	}
 	return r
 }
 
 // readAccess finds the rules that differ between the locations of a site. If only one passes requests on, its settings become those of the site.
 func (im *importer) readAccess(s *site) {
-	passing := s.passing()
+	passing := s.proxyingLocations()
 	if len(passing) == 1 {
 		s.settings = passing[0]
 		return
@@ -170,12 +176,12 @@ func (im *importer) readAccess(s *site) {
 			}
 		}
 		var own access
-		own.allow, own.deny = im.served(r.location).Lists()
-		if allow, deny := im.served(s.server).Lists(); slices.Equal(own.allow, allow) && slices.Equal(own.deny, deny) {
+		own.allow, own.deny = im.allowedClients(r.location).Lists()
+		if allow, deny := im.allowedClients(s.server).Lists(); slices.Equal(own.allow, allow) && slices.Equal(own.deny, deny) {
 			continue
 		}
 		s.routes[i].access = &own
-		if !im.replaces(s.server) && slices.ContainsFunc(s.listens, func(l listen) bool { return l.proxy }) {
+		if !im.usesProxyHeaderAddress(s.server) && slices.ContainsFunc(s.listens, func(l listen) bool { return l.proxyProtocol }) {
 			r.location.risk("nginx applies the access rules of this location to the load balancer's address, but mqedge applies them to " +
 				"the address in the PROXY header")
 		}
@@ -184,8 +190,9 @@ func (im *importer) readAccess(s *site) {
 
 // onlyMQTT reports whether a server passes on MQTT over WebSocket, and has no other content.
 func onlyMQTT(server *directive, routes []webRoute) bool {
-	other := func(r webRoute) bool { return !r.broker && !r.refuses && !has(r.location, "return") }
-	return !has(server, "root") && slices.ContainsFunc(routes, func(r webRoute) bool { return r.broker }) && !slices.ContainsFunc(routes, other)
+	other := func(r webRoute) bool { return !r.maybeMQTT && !r.refuses && !has(r.location, "return") }
+	return !has(server, "root") && slices.ContainsFunc(routes, func(r webRoute) bool { return r.maybeMQTT }) &&
+		!slices.ContainsFunc(routes, other)
 }
 
 // needsNginx returns a directive by which a web site serves files, or a known one that changes what it serves, or nil.
@@ -209,8 +216,9 @@ func needsNginx(server *directive, routes []webRoute) *directive {
 			case "error_page":
 				return !forFailures(d)
 			}
-			r, known := d.row()
-			return known && (r.effect == looser || r.effect == stricter) && !d.translated && !d.is("off")
+			row, known := d.effectRow()
+			changesWhoIsServed := known && (row.effect == looser || row.effect == stricter)
+			return changesWhoIsServed && !d.translated && !d.is("off")
 		})
 		if i >= 0 {
 			return block.block[i]
@@ -219,27 +227,29 @@ func needsNginx(server *directive, routes []webRoute) *directive {
 	return nil
 }
 
-// isMQTT reports whether a location is surely for MQTT over WebSocket. A name alone is not enough, since a broker's dashboard has it too, and
-// neither is the port 8083, which other web applications use.
+// isMQTT reports whether a location is surely for MQTT over WebSocket. An upstream name such as emqx is not enough, since it may lead to
+// the broker's dashboard. Neither is the port 8083, which other web applications use.
 func (im *importer) isMQTT(location *directive) bool {
-	st := im.evidenceOf(location)
-	if !st.WebSocket {
+	evidence := im.evidenceOf(location)
+	if !evidence.WebSocket {
 		return false
 	}
-	st.WebSocket = st.MQTTPath // Many files pass upgrades on in every location.
-	protocol, _ := st.Protocol()
+	if !evidence.MQTTPath { // Many files pass upgrades on in every location, so an upgrade is evidence only with an MQTT path.
+		evidence.WebSocket = false
+	}
+	protocol, _ := evidence.Protocol()
 	return protocol == "mqtt_ws"
 }
 
-// upgrades reports whether nginx passes on the upgrades of a location, to a WebSocket among others.
-func upgrades(location *directive) bool {
+// passesUpgrades reports whether a location passes on the Upgrade header, which a WebSocket needs.
+func passesUpgrades(location *directive) bool {
 	return has(location, "proxy_pass") && slices.ContainsFunc(location.inherited("proxy_set_header"), func(d *directive) bool {
 		return len(d.args) == 2 && strings.EqualFold(d.args[0], "upgrade") && d.args[1] != ""
 	})
 }
 
-// answersCheck returns the path of a location that is only for health checks, or "".
-func answersCheck(location *directive) string {
+// healthCheckPath returns the path of a location that is only for health checks, or "".
+func healthCheckPath(location *directive) string {
 	args := location.args
 	if statusOf(location) != "200" || len(args) != 1 && (len(args) != 2 || args[0] != "=") {
 		return ""
@@ -262,13 +272,14 @@ func refusesAll(block *directive) bool {
 			return true
 		}
 	}
-	// Locations can have other rules, and return comes before the rules.
-	return status == "" && locations(block) == nil && !has(block, "allow") && slices.ContainsFunc(block.named("deny"), func(d *directive) bool { return d.is("all") })
+	// "deny all" decides only without a return, which nginx runs first, and without inner locations, which can have their own rules.
+	denyDecides := status == "" && locations(block) == nil && !has(block, "allow")
+	return denyDecides && slices.ContainsFunc(block.named("deny"), func(d *directive) bool { return d.is("all") })
 }
 
 func isRefusal(status string) bool { return len(status) == 3 && (status[0] == '4' || status[0] == '5') }
 
-// statusOf returns the status of the first return in a block, or "".
+// statusOf returns the status of a block's first return, or "".
 func statusOf(block *directive) string {
 	if found := block.named("return"); found != nil && len(found[0].args) > 0 {
 		return found[0].args[0]
@@ -286,7 +297,7 @@ func forFailures(d *directive) bool {
 	return len(d.args) > 1
 }
 
-// isErrorPage reports whether a location is only for such responses, or has a name that clients cannot ask for.
+// isErrorPage reports whether a location only serves an error_page for 5xx responses, or is an @name that clients cannot request.
 func isErrorPage(location *directive) bool {
 	path := location.args[len(location.args)-1]
 	return strings.HasPrefix(location.args[0], "@") || location.args[0] == "=" && !has(location, "proxy_pass") && !has(location, "deny") &&

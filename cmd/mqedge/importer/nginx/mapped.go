@@ -28,33 +28,34 @@ func formOf(text string) ipv4Form {
 	return plainIPv4
 }
 
-// isDualStack reports whether a listen directive is for [::] with IPv4. Only one server of an address can say so, and it holds for all.
+// isDualStack reports whether a listen directive is for [::] with IPv4. nginx allows ipv6only=off once per address, and applies it to all
+// servers there.
 func (im *importer) isDualStack(l listen) bool { return im.dualStack[l.binds[0]] }
 
-// formAt returns the form in which the socket of a listen directive reports its IPv4 peers.
-func (im *importer) formAt(l listen) ipv4Form {
+// ipv4FormAt returns the form in which the socket of a listen directive reports its IPv4 peers.
+func (im *importer) ipv4FormAt(l listen) ipv4Form {
 	if im.isDualStack(l) {
 		return mappedIPv4
 	}
 	return plainIPv4
 }
 
-// formsIn returns the forms that the IPv4 clients of a server or a location have.
-func (im *importer) formsIn(block *directive) (forms ipv4Form) {
-	for _, l := range im.addresses(serverOf(block)) {
-		forms |= im.formAt(l)
+// ipv4FormsIn returns the forms that the IPv4 clients of a server or a location have.
+func (im *importer) ipv4FormsIn(block *directive) (forms ipv4Form) {
+	for _, l := range im.parseListensQuietly(serverOf(block)) {
+		forms |= im.ipv4FormAt(l)
 	}
-	if forms == 0 || isForwarded(block) {
+	if forms == 0 || usesRealIP(block) {
 		forms |= plainIPv4
 	}
 	return forms
 }
 
-// isForwarded reports whether load balancers can name the clients of a block.
-func isForwarded(block *directive) bool { return block.inherited("set_real_ip_from") != nil }
+// usesRealIP reports whether nginx takes client addresses from trusted load balancers in a block.
+func usesRealIP(block *directive) bool { return block.inherited("set_real_ip_from") != nil }
 
-// addressText returns the client whose address nginx writes as a text. ok is false if there is none, as for a network.
-func addressText(text string, forms ipv4Form) (client netip.Prefix, ok bool) {
+// clientWithAddress returns the client whose $remote_addr equals text. ok is false if there is none, as when text is a network.
+func clientWithAddress(text string, forms ipv4Form) (client netip.Prefix, ok bool) {
 	address, err := netip.ParseAddr(text)
 	inOtherForm := formOf(text)&^forms != 0
 	if err != nil || address.String() != text || inOtherForm {
@@ -63,7 +64,7 @@ func addressText(text string, forms ipv4Form) (client netip.Prefix, ok bool) {
 	return convert.Prefix(text)
 }
 
-// whyNoAddress explains why addressText finds no client.
+// whyNoAddress explains why clientWithAddress finds no client.
 func whyNoAddress(text string) string {
 	const compares = "nginx compares the address as text here"
 	if formOf(text) == plainIPv4 && !strings.Contains(text, "/") {
@@ -75,32 +76,35 @@ func whyNoAddress(text string) string {
 // comparesAddressText reports whether the destination of a stream server depends on a map of $remote_addr.
 func (im *importer) comparesAddressText(server *directive) bool {
 	return slices.ContainsFunc(server.named("proxy_pass"), func(pass *directive) bool {
-		return slices.ContainsFunc(im.referred(pass), func(d *directive) bool {
+		return slices.ContainsFunc(im.referencedBlocks(pass), func(d *directive) bool {
 			return d.name == "map" && variable(d.args[0]) == "remote_addr"
 		})
 	})
 }
 
-// ruleClients returns the clients that an allow or a deny matches. asIPv6 means that nginx compares IPv4 clients with the IPv6 rules.
+// ruleClients returns the clients that an allow or a deny matches. asIPv6 means that nginx compares IPv4 clients with the IPv6 rules, as it
+// does for IPv4-mapped clients if there are no IPv4 rules. forwarded is the result of usesRealIP.
 func ruleClients(d *directive, asIPv6, forwarded bool) convert.Addresses {
 	text := strings.Join(d.args, " ")
-	switch p, ok := convert.Prefix(text); {
+	p, ok := convert.Prefix(text)
+	isMappedRule := formOf(text) == mappedIPv4 // As in "deny ::ffff:10.0.0.1".
+	switch {
 	case text == "all":
 		return convert.Everyone()
-	case text == "unix:": // mqedge does not listen on these.
+	case text == "unix:": // mqedge does not listen on Unix sockets.
 	case !ok:
 		d.risk("%s is not an address or a range, so this rule is lost", convert.Quote(text))
-	case asIPv6 && p.Contains(netip.MustParseAddr("::ffff:0.0.0.0")):
+	case asIPv6 && p.Contains(netip.MustParseAddr("::ffff:0.0.0.0")): // An IPv6 range such as ::/0 includes every mapped address.
 		return convert.From(p).Or(allIPv4())
-	case formOf(text) != mappedIPv4 || asIPv6:
+	case !isMappedRule || asIPv6:
 		return convert.From(p)
-	case forwarded && d.name == "deny": // A load balancer may name its clients in this form.
+	case forwarded && d.name == "deny": // A load balancer may send this form. In doubt, a deny applies and an allow does not.
 		return convert.From(p)
-	default:
-		d.remark("this rule never matches where nginx compares IPv4 clients only with IPv4 rules, so it is skipped there")
+	default: // To nginx, a mapped rule is an IPv6 rule.
+		d.deferNote("this rule never matches where nginx compares IPv4 clients only with IPv4 rules, so it is skipped there")
 	}
 	return convert.Addresses{}
 }
 
-func allIPv4() convert.Addresses { return convert.From(convert.Everybody()[0]) }
+func allIPv4() convert.Addresses { return convert.From(netip.PrefixFrom(netip.IPv4Unspecified(), 0)) }
 func allIPv6() convert.Addresses { return allIPv4().Not() }

@@ -29,7 +29,7 @@ func (d *directive) findMissingDirectories(base string) {
 	for _, child := range d.block {
 		child.findMissingDirectories(base)
 	}
-	if !d.includesPattern() || d.unread != "" {
+	if !d.includesPattern() || d.readFailure != "" {
 		return
 	}
 	dir := filepath.Dir(d.args[0])
@@ -40,13 +40,13 @@ func (d *directive) findMissingDirectories(base string) {
 		dir = filepath.Join(base, dir)
 	}
 	if err := checkDirectories(dir); err != nil {
-		d.unread = err.Error()
+		d.readFailure = err.Error()
 	}
 }
 
 func (d *directive) isTopLevel() bool { return d.parent.parent == nil }
 
-// checkDirectories returns an error if a directory cannot be read. For a pattern, it checks those that are searched and those that match.
+// checkDirectories returns an error if a directory cannot be read. For a pattern, it checks the matching directories and their parents.
 func checkDirectories(path string) error {
 	if !isPattern(path) {
 		return checkDirectory(path)
@@ -70,15 +70,15 @@ func checkDirectory(dir string) error {
 	return nil
 }
 
-// noteUnread names the unread includes that have blocked no listener, because they may contain further servers. It must be called after
-// the import of all servers.
+// noteUnread adds a note for each unreadable include that may contain further servers, unless a note already warns that it may contain
+// access rules. It must be called after the import of all servers.
 func (im *importer) noteUnread(block *directive) {
 	for _, d := range block.block {
 		im.noteUnread(d)
-		// A single file within a server that is left out is usually a snippet for a web site.
-		mayServe := d.includesPattern() && !block.setsVariable() || block.name == "http"
-		if d.unread != "" && mayServe && !d.isUsual() && !im.isNotedAsLooser(d) {
-			im.noteStricter(d, "%s, so whatever it serves is left out: %s", d.unread, copyRemedy)
+		// A single file counts only directly in http. Within a server, it is usually a snippet for a web site.
+		mayHaveServers := d.includesPattern() && !block.isVariableBlock() || block.name == "http"
+		if d.readFailure != "" && mayHaveServers && !d.includesStockFile() && !im.isNotedAsLooser(d) {
+			im.noteStricter(d, "%s, so whatever it serves is left out: %s", d.readFailure, copyRemedy)
 		}
 	}
 }

@@ -11,15 +11,15 @@ import (
 
 // socket is an address at which a server of nginx listens.
 type socket struct {
-	host string
-	from *directive // A listen directive, or a server without one.
-	of   *directive // The server.
+	host   string
+	from   *directive // A listen directive, or a server without one.
+	server *directive
 }
 
 // readSockets records the addresses of all servers of a block, including those that will be left out.
 func (im *importer) readSockets(block *directive) {
 	for _, server := range block.named("server") {
-		for _, l := range im.addresses(server) {
+		for _, l := range im.parseListensQuietly(server) {
 			for _, bind := range l.binds {
 				host, port, _ := net.SplitHostPort(bind)
 				im.sockets[port] = append(im.sockets[port], socket{convert.SameHost(host), l.from, server})
@@ -31,8 +31,8 @@ func (im *importer) readSockets(block *directive) {
 	}
 }
 
-// noteOverlap blocks a listener that would get the clients of another server. nginx prefers a server for one address to a server for all, and
-// chooses among stream servers by name. served has the servers whose rules the listener applies.
+// noteOverlap reports a listener as looser if it would get the clients of another server. nginx prefers a server for one address to a
+// server for all, and chooses among stream servers by name. served has the servers whose rules the listener applies.
 func (im *importer) noteOverlap(l *configs.Listener, served ...*directive) {
 	own := map[*directive]bool{}
 	for _, server := range served {
@@ -43,7 +43,7 @@ func (im *importer) noteOverlap(l *configs.Listener, served ...*directive) {
 		host = convert.SameHost(host)
 		for _, other := range im.sockets[port] {
 			covered := other.host == host || host == "::" || host == "0.0.0.0" && !strings.Contains(other.host, ":")
-			if covered && !own[other.of] && !sameRules(served[0], other.of) {
+			if covered && !own[other.server] && !sameRules(served[0], other.server) {
 				im.noteLooser(other.from, "the listener for %s would get the clients of this server, and apply the rules of %s to them", bind, im.Origin(served[0].place()))
 			}
 		}
@@ -64,15 +64,16 @@ func sameDirective(a, b *directive) bool {
 	return a.name == b.name && slices.Equal(a.args, b.args) && slices.EqualFunc(a.block, b.block, sameDirective)
 }
 
-// refuseIPv4 keeps IPv4 clients away from a listener for [::] that nginx opens for IPv6 only. In mqedge that address includes IPv4.
-func (im *importer) refuseIPv4(kind []listen, l *configs.Listener) {
+// keepIPv6Only keeps IPv4 clients away from a listener for [::] that nginx opens for IPv6 only. In mqedge that address includes IPv4.
+func (im *importer) keepIPv6Only(listens []listen, l *configs.Listener) {
 	takesIPv4 := func(k listen) bool { return !strings.HasPrefix(k.binds[0], "[") || im.isDualStack(k) }
-	for _, k := range kind {
+	for _, k := range listens {
 		port := strings.TrimPrefix(k.binds[0], "[::]")
-		withIPv4 := slices.ContainsFunc(kind, func(other listen) bool { return slices.Contains(other.binds, "0.0.0.0"+port) })
+		withIPv4 := slices.ContainsFunc(listens, func(other listen) bool { return slices.Contains(other.binds, "0.0.0.0"+port) })
 		switch {
-		case !k.only6 || withIPv4 || !slices.Contains(l.Bind, k.binds[0]):
-		case l.ProxyProtocol != nil || l.WebSocket.TrustForwarded != nil || slices.ContainsFunc(kind, takesIPv4):
+		case !k.ipv6Only || withIPv4 || !slices.Contains(l.Bind, k.binds[0]):
+		case l.ProxyProtocol != nil || l.WebSocket.TrustForwarded != nil || slices.ContainsFunc(listens, takesIPv4):
+			// A deny rule would also refuse forwarded IPv4 clients, or those of the listener's other addresses.
 			im.noteLooser(k.from, "in mqedge, %s also accepts IPv4 clients, unless you bind to the host's own IPv6 address", k.binds[0])
 		default:
 			ipv4, _ := convert.Prefix("0.0.0.0/0")

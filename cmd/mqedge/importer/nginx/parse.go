@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	maxSize  = 16 << 20 // of all files together
-	maxDepth = 100      // of blocks in blocks
+	maxSize  = 16 << 20 // Bytes in all files together.
+	maxDepth = 100      // Levels of nested blocks.
 )
 
 // directive is a directive of nginx with its position. The children of a block have it as their parent.
@@ -29,31 +29,31 @@ type directive struct {
 	args   []string
 	file   string
 	line   int
-	order  int // in the order that nginx reads them
+	order  int // Its position in the order in which nginx reads all files.
 	parent *directive
-	block  []*directive            // nil: not a block
-	index  map[string][]*directive // of block, by name; see named
+	block  []*directive            // The children, or nil if it is not a block.
+	index  map[string][]*directive // The children by name, built by the method named.
 
-	comments []string // in a block, and above it
-	unread   string   // why an include could not be read
-	computed bool     // Its value had variables, so nginx evaluates it for each request. See replaceConstants.
-	implied  bool     // The block is in a file that was not read, so it may have more directives. See wrapFragment.
+	comments     []string // The comments in a block and above it.
+	readFailure  string   // Why an include could not be read, or "".
+	hadVariables bool     // Its value had variables, so nginx evaluates it for each request. See replaceConstants.
+	implied      bool     // wrapFragment made this block up. The real one, in the including file, may have more directives.
 
 	inclusions []inclusion                  // The files whose content is in block.
-	clients    map[string]convert.Addresses // The result of values is kept, because a geo block can be long.
+	geoCache   map[string]convert.Addresses // Caches clientsByValue, because a geo block can be long.
 
-	// The translation leaves these for the audit.
-	translated bool         // The note in the table does not apply, because this form of the directive was translated.
-	risks      []string     // See risk.
-	remarks    []string     // See remark.
-	upstreams  []*directive // The upstreams that it passes clients to.
+	// The translation sets these fields for the audit (audit.go), which then reports what each imported server loses.
+	translated    bool         // This form of the directive was translated, so its note in directives.go does not apply.
+	risks         []string     // Reasons why mqedge may admit clients that nginx refuses.
+	deferredNotes []string     // Texts for informational notes.
+	upstreams     []*directive // The upstreams that it passes clients to.
 }
 
 func (d *directive) String() string { return fmt.Sprintf("%s:%d", d.file, d.line) }
 
 // parse reads a file and its includes, or the output of `nginx -T`. It returns a block with the content of the main file.
 func parse(file string) (*directive, error) {
-	r := reader{kept: map[string][]byte{}}
+	r := reader{cache: map[string][]byte{}}
 	data, err := r.read(file)
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func parse(file string) (*directive, error) {
 	if payload != nil {
 		a := assembler{reader: &r, files: payload.Config, glob: glob}
 		a.add(root, payload.Config[0].Parsed, file)
-		root.keepRejected(payload.Errors)
+		root.restoreRejected(payload.Errors)
 	}
 	root.wrapFragment()
 	if r.err != nil {
@@ -92,9 +92,9 @@ func parse(file string) (*directive, error) {
 	return root, nil
 }
 
-// keepRejected puts the lines back that the parser drops, such as a map entry with too many values. They have no arguments, so the audit
-// reports them. If their block is in another file, they concern all servers.
-func (d *directive) keepRejected(rejected []crossplane.PayloadError) {
+// restoreRejected puts back the lines that the parser drops, such as a map entry with too many values. It omits their arguments, so that
+// the audit reports a syntax error. A line whose block begins in another file is added to the root, where it concerns all servers.
+func (d *directive) restoreRejected(rejected []crossplane.PayloadError) {
 	for _, e := range rejected {
 		p, ok := errors.AsType[*crossplane.ParseError](e.Error)
 		if !ok || p.File == nil || p.Line == nil || strings.HasPrefix(p.Statement, "include") {
@@ -128,19 +128,19 @@ func lexOptions() crossplane.LexOptions {
 
 var errUnreadable = errors.New("cannot read the file")
 
-// reader opens files for the parser, each only once. It checks that their blocks are well formed.
+// reader opens and caches files for the parser. It checks that their blocks are well formed.
 type reader struct {
-	dump dump // nil: the files are those of this machine
-	kept map[string][]byte
-	size int64
-	err  error // the first
+	dump  dump // The output of `nginx -T`, or nil to read from disk.
+	cache map[string][]byte
+	size  int64
+	err   error // All errors of open, joined.
 
 	// unreadable has the texts of the errors that wrap errUnreadable. The parser passes on only the text of an error.
 	unreadable []string
 }
 
 func (r *reader) open(file string) (io.ReadCloser, error) {
-	data, known := r.kept[file]
+	data, known := r.cache[file]
 	if !known {
 		var err error
 		data, err = r.read(file)
@@ -154,27 +154,28 @@ func (r *reader) open(file string) (io.ReadCloser, error) {
 			}
 			return nil, err
 		}
-		r.kept[file] = data
+		r.cache[file] = data
 	}
 	return io.NopCloser(bytes.NewReader(data)), nil
 }
 
-// errors returns the errors, with the includes that led to them. Files that only an HTTP server needs, such as mime.types, are not required:
-// their include keeps the reason.
+// errors returns the errors, with the includes that led to them. An optional file, such as mime.types, causes no error: its include gets a
+// readFailure instead.
 func (r *reader) errors(payload *crossplane.Payload, root *directive) error {
 	var errs []error
-	found := false
+	anyFromInclude := false
 	if payload != nil {
+		openErrors := strings.Split(r.err.Error(), "\n")
 		for _, e := range payload.Errors {
 			p, ok := errors.AsType[*crossplane.ParseError](e.Error)
-			if !ok || p.File == nil || p.Line == nil || !slices.Contains(strings.Split(r.err.Error(), "\n"), p.What) {
+			if !ok || p.File == nil || p.Line == nil || !slices.Contains(openErrors, p.What) {
 				continue
 			}
-			found = true
+			anyFromInclude = true
 			unreadable := slices.Contains(r.unreadable, p.What)
-			if include := root.includeOf(p.What, *p.File, *p.Line); include != nil && unreadable && include.needless() {
-				include.unread = p.What
-				include.assumeUsualContent()
+			if include := root.includeOf(p.What, *p.File, *p.Line); include != nil && unreadable && include.isOptionalInclude() {
+				include.readFailure = p.What
+				include.assumeStockContent()
 				continue
 			}
 			remedy := ""
@@ -184,37 +185,37 @@ func (r *reader) errors(payload *crossplane.Payload, root *directive) error {
 			errs = append(errs, fmt.Errorf("%s:%d: include: %s%s", *p.File, *p.Line, p.What, remedy))
 		}
 	}
-	if !found {
+	if !anyFromInclude {
 		return r.err
 	}
 	return errors.Join(errs...)
 }
 
-// concernsMQTT reports whether a block in http has something that is imported: calls, or MQTT over WebSocket.
+// concernsMQTT reports whether a block in http proxies gRPC, or WebSockets that may carry MQTT.
 func (d *directive) concernsMQTT() bool {
-	return d.name == "grpc_pass" || d.name == "location" && upgrades(d) || slices.ContainsFunc(d.block, (*directive).concernsMQTT)
+	return d.name == "grpc_pass" || d.name == "location" && passesUpgrades(d) || slices.ContainsFunc(d.block, (*directive).concernsMQTT)
 }
 
-// includeOf returns the include that an error is about, which begins with the path of the included file.
-func (d *directive) includeOf(what, file string, line int) *directive {
+// includeOf returns the include at file and line whose base name occurs in errorText, or nil.
+func (d *directive) includeOf(errorText, file string, line int) *directive {
 	for _, child := range d.block {
-		if child.name == "include" && child.file == file && child.line == line && strings.Contains(what, filepath.Base(child.args[0])) {
+		if child.name == "include" && child.file == file && child.line == line && strings.Contains(errorText, filepath.Base(child.args[0])) {
 			return child
 		}
-		if found := child.includeOf(what, file, line); found != nil {
+		if found := child.includeOf(errorText, file, line); found != nil {
 			return found
 		}
 	}
 	return nil
 }
 
-// needless reports whether the import can go on without an included file: by its usual name, or because it is not for MQTT or gRPC. The audit
-// still blocks the servers that have it in their scope.
-func (d *directive) needless() bool {
-	if d.isUsual() {
+// isOptionalInclude reports whether the import can go on without an included file: it is a stock file such as mime.types, or it is in a
+// part of http without MQTT or gRPC. In the second case, the audit still leaves out the servers that it applies to.
+func (d *directive) isOptionalInclude() bool {
+	if d.includesStockFile() {
 		return true
 	}
-	var around *directive // the server, or else http
+	var around *directive // The enclosing server, or else http.
 	for at := d.parent; at != nil; at = at.parent {
 		if around == nil && (at.name == "server" || at.name == "http") {
 			around = at
@@ -253,7 +254,7 @@ func (r *reader) read(file string) ([]byte, error) {
 func wellFormed(file string, data []byte) error {
 	tokens := crossplane.LexWithOptions(bytes.NewReader(data), lexOptions())
 	defer func() {
-		for range tokens { // so that the sender ends
+		for range tokens { // Drain the channel, so that the lexer's goroutine ends.
 		}
 	}()
 	depth, words, line := 0, 0, 1

@@ -8,7 +8,8 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// protocolOf decides the protocol of a listener, see [convert.Stream.Protocol].
+// protocolOf guesses the protocol of a listener for the stream server s, see [convert.Stream.Protocol]. why is "" or a reason for choosing
+// tcp, such as [convert.TLSPassed].
 func (im *importer) protocolOf(s *directive, to []destination, l *configs.Listener) (protocol, why string) {
 	var addresses, names []string
 	for _, d := range to {
@@ -23,16 +24,18 @@ func (im *importer) protocolOf(s *directive, to []destination, l *configs.Listen
 	for _, a := range addresses {
 		names = append(names, a[:strings.LastIndexByte(a, ':')])
 	}
-	filter, preread := im.on(s, "mqtt", false), im.on(s, "mqtt_preread", false)
+	filter, preread := im.flagOn(s, "mqtt", false), im.flagOn(s, "mqtt_preread", false)
+	listenerPorts, endpointPorts := convert.Ports(l.Bind), convert.Ports(addresses)
 	protocol, why = im.Protocol(convert.Stream{
-		Said: im.protocol, Front: convert.Ports(l.Bind), Behind: convert.Ports(addresses), Names: names,
-		TLS: l.TLS != nil, TLSBehind: im.on(s, "proxy_ssl", false), Passed: im.on(s, "ssl_preread", false),
+		Said: im.protocolFlag, Front: listenerPorts, Behind: endpointPorts, Names: names,
+		TLS: l.TLS != nil, TLSBehind: im.flagOn(s, "proxy_ssl", false), Passed: im.flagOn(s, "ssl_preread", false),
 		MQTT: filter || preread, OnlyMQTT: filter,
 	}, l)
-	if protocol == "tcp" && why != convert.TLSPassed && slices.ContainsFunc(to, func(d destination) bool { return d.conditions.ClientID != nil || d.conditions.Username != nil }) {
-		return "mqtt", "" // which has these
+	needsConnect := func(d destination) bool { return d.conditions.ClientID != nil || d.conditions.Username != nil }
+	if protocol == "tcp" && why != convert.TLSPassed && slices.ContainsFunc(to, needsConnect) {
+		return "mqtt", "" // Protocol tcp cannot route by client id or user name.
 	}
-	if why == convert.TLSPassed && im.protocol == "mqtt" {
+	if why == convert.TLSPassed && im.protocolFlag == "mqtt" {
 		im.note(s, "this server passes TLS through, so it keeps protocol tcp: mqedge cannot read MQTT inside the encrypted stream")
 	}
 	return protocol, why

@@ -9,25 +9,25 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// redirects imports a server that only sends its clients to https, and reports whether it is one.
-func (im *importer) redirects(server *directive) bool {
-	if s := im.sites[server]; !s.redirects || slices.ContainsFunc(im.company(server), func(s *site) bool { return !s.redirects }) {
+// importIfRedirectOnly imports a server if it and all others at its addresses only redirect to https. It reports whether that is so.
+func (im *importer) importIfRedirectOnly(server *directive) bool {
+	if s := im.sites[server]; !s.redirects || slices.ContainsFunc(im.sitesSharingAddress(server), func(s *site) bool { return !s.redirects }) {
 		return false
 	}
-	kinds := im.listens(server)
+	listens := im.parseListens(server)
 	if !has(server, "listen") {
-		kinds = im.addresses(server)
+		listens = im.parseListensQuietly(server) // Only this variant supplies the default address, port 80.
 	}
-	for i := range kinds { // often each name has a server that redirects
-		kinds[i].binds = slices.DeleteFunc(kinds[i].binds, func(address string) bool {
+	for i := range listens { // Often each host name has its own redirecting server, so skip the addresses that are done.
+		listens[i].binds = slices.DeleteFunc(listens[i].binds, func(address string) bool {
 			again := im.redirecting[address]
 			im.redirecting[address] = true
 			return again
 		})
 	}
-	im.Server(func() {
-		for _, kind := range convert.Kinds(kinds, sameKind) {
-			im.redirectListener(server, kind)
+	im.Server(func() { // im.Server drops the listeners added here if they have a risk that the operator has not accepted.
+		for _, group := range convert.Kinds(listens, sameKind) { // Each group differs only in its addresses.
+			im.redirectListener(server, group)
 		}
 		im.audit(server, nil)
 	})
@@ -35,31 +35,31 @@ func (im *importer) redirects(server *directive) bool {
 	return true
 }
 
-func (im *importer) redirectListener(server *directive, kind []listen) {
-	l, comments := configs.DefaultListener(), map[string]string{"": im.Origin(kind[0].from.place())}
+func (im *importer) redirectListener(server *directive, listens []listen) {
+	l, comments := configs.DefaultListener(), map[string]string{sectionComment: im.Origin(listens[0].from.place())}
 	l.Protocol, l.Redirect = "http", "https"
-	l.RedirectPort = toHTTPS(server).redirectPort()
-	for _, other := range im.company(server) {
-		im.compareRedirect(toHTTPS(other.server), &l)
+	l.RedirectPort = httpsRedirect(server).redirectPort()
+	for _, other := range im.sitesSharingAddress(server) {
+		im.compareRedirect(httpsRedirect(other.server), &l)
 	}
-	if l.Bind = im.claim(kind); l.Bind == nil {
+	if l.Bind = im.reserveBinds(listens); l.Bind == nil {
 		return
 	}
-	if why := im.access(server, kind[0], &l, comments); why != "" {
-		im.noteStricter(kind[0].from, "left out, because %s", why)
+	if why := im.importAccess(server, listens[0], &l, comments); why != "" {
+		im.noteStricter(listens[0].from, "left out, because %s", why)
 		return
 	}
-	l.TCP.SetKeepAlive(kind[0].keepalive)
+	l.TCP.SetKeepAlive(listens[0].keepalive)
 	im.AddListener(&l, comments)
 }
 
 // noteRedirect adds the notes about a server that only redirects.
 func (im *importer) noteRedirect(server *directive) {
-	d := toHTTPS(server)
+	d := httpsRedirect(server)
 	if !d.keepsURL() {
-		im.lost(d, "this redirect target",
+		im.noteLost(d, "this redirect target",
 			"the redirect target %s is not imported: mqedge redirects to the host and path of the request",
-			convert.Quote(d.args[len(d.args)-1]))
+			convert.Quote(d.redirectTarget()))
 	}
 	for _, location := range locations(server) {
 		if !slices.Contains(location.block, d) {
@@ -69,34 +69,40 @@ func (im *importer) noteRedirect(server *directive) {
 	}
 }
 
-// keepsURL reports whether a return only changes the scheme and the port.
+func (d *directive) redirectTarget() string { return d.args[len(d.args)-1] }
+
+// keepsURL reports whether a return only changes the scheme and the port. It assumes that $server_name is the request's host, and that
+// any variable after the host is $request_uri.
 func (d *directive) keepsURL() bool {
-	to := targetPort.ReplaceAllString(d.args[len(d.args)-1], "$1")
+	to := targetPort.ReplaceAllString(d.redirectTarget(), "$1")
 	return slices.ContainsFunc([]string{"host", "server_name", "http_host"}, func(v string) bool { return strings.HasPrefix(to, "https://$"+v+"$") })
 }
 
-// namesOwnHost reports whether a return is like one that keeps the URL, but spells out the host. That is the same if the server has no other name.
+// namesOwnHost reports whether a return redirects to https://NAME$request_uri, where NAME is the only name in a server_name of its server.
+// That keeps the URL if the server has no other name.
 func (d *directive) namesOwnHost() bool {
 	for _, names := range serverOf(d).named("server_name") {
-		if len(names.args) == 1 && targetPort.ReplaceAllString(d.args[len(d.args)-1], "$1") == "https://"+names.args[0]+"$request_uri" {
+		if len(names.args) == 1 && targetPort.ReplaceAllString(d.redirectTarget(), "$1") == "https://"+names.args[0]+"$request_uri" {
 			return true
 		}
 	}
 	return false
 }
 
-// toHTTPS returns the directive by which a server redirects all requests to https, or nil. Files for the renewal of certificates do not count.
-func toHTTPS(server *directive) *directive {
+// httpsRedirect returns the directive by which a server redirects all requests to https, or nil. It ignores /.well-known locations, which
+// serve ACME challenges.
+func httpsRedirect(server *directive) *directive {
 	var found *directive
 	blocks := append(locations(server), server)
-	for _, d := range server.named("if") { // as certbot writes it, with one for each name
+	for _, d := range server.named("if") { // certbot writes one "if" for each host name.
 		if len(d.args) > 0 && (d.args[0] == "$host" || d.args[0] == "$scheme") {
 			blocks = append(blocks, d)
 		}
 	}
 	for _, block := range blocks {
 		for _, d := range block.block {
-			if d.name == "return" && len(d.args) > 0 && strings.HasPrefix(d.args[len(d.args)-1], "https://") && (block.name != "location" || isRoot(block)) {
+			redirectsToHTTPS := d.name == "return" && len(d.args) > 0 && strings.HasPrefix(d.redirectTarget(), "https://")
+			if redirectsToHTTPS && (block.name != "location" || isRoot(block)) {
 				found = d
 			}
 		}
@@ -117,7 +123,7 @@ var targetPort = regexp.MustCompile(`^(https://[^/:]+):(\d+)`)
 
 // redirectPort returns the port in the target of a return, or 0 for the default port of https.
 func (d *directive) redirectPort() int {
-	match := targetPort.FindStringSubmatch(d.args[len(d.args)-1])
+	match := targetPort.FindStringSubmatch(d.redirectTarget())
 	if match == nil {
 		return 0
 	}
@@ -128,11 +134,12 @@ func (d *directive) redirectPort() int {
 	return 0
 }
 
-// keepRedirectPort gives a listener the port of its first route that redirects. It must be called before the route is added.
-func (im *importer) keepRedirectPort(block *directive, l *configs.Listener) {
+// setRedirectPort takes a listener's redirect_port from a redirecting server or location, unless an earlier route redirects. It must be
+// called before the block's route is added.
+func (im *importer) setRedirectPort(block *directive, l *configs.Listener) {
 	var d *directive
 	if block.name == "server" {
-		d = toHTTPS(block)
+		d = httpsRedirect(block)
 	} else {
 		d = block.named("return")[0]
 	}

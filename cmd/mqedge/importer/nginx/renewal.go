@@ -1,7 +1,7 @@
 package nginx
 
-// noteRenewals adds the notes about the renewal of all certificates in a block. That includes the sites that stay in nginx, because they
-// need port 80 too, whose redirect may be imported.
+// noteRenewals warns about each certificate in a block whose ACME renewal may need port 80. That includes the sites that stay in nginx,
+// because mqedge may take over port 80 for an imported redirect.
 func (im *importer) noteRenewals(block *directive) {
 	for _, d := range block.block {
 		if d.name == "ssl_certificate" && len(d.args) == 1 {

@@ -13,21 +13,21 @@ const refusedByNginx = "nginx refuses these clients"
 // destination is where a server sends the clients that meet some conditions.
 type destination struct {
 	choice
-	target *target // nil: they are refused
+	target *target // nil means that the clients are refused.
 }
 
-// destinations returns where a server leads, in the order of routes. The last one is for all clients that take no other. If there is none, why
-// says why the server cannot be imported.
-func (im *importer) destinations(server *directive, in inputs) (all []destination, why string) {
+// destinations returns the destinations of a stream server's proxy_pass, in the order of routes. The last one is the default. If no
+// destination can be imported, it returns nil and the reason.
+func (im *importer) destinations(server *directive, vars availableVars) (all []destination, why string) {
 	if !has(server, "proxy_pass") {
 		return nil, "it has no proxy_pass"
 	}
-	pass := im.one(server, "proxy_pass")
+	pass := im.soleDirective(server, "proxy_pass")
 	if pass == nil {
 		return nil, "its proxy_pass has no address"
 	}
-	left := maxChoices
-	choices, why := im.choices(pass.args[0], pass, in, &left)
+	budget := maxChoices
+	choices, why := im.choices(pass.args[0], pass, vars, &budget)
 	if why != "" {
 		return nil, why
 	}
@@ -36,12 +36,15 @@ func (im *importer) destinations(server *directive, in inputs) (all []destinatio
 	found := false
 	for _, c := range choices {
 		d, why := destination{choice: c}, refusedByNginx
-		if c.to != "" {
-			if d.target, why = im.targetOf(c.from, c.to); d.target != nil && !d.target.known && c.from != pass {
+		nginxRefuses := c.value == ""
+		if !nginxRefuses {
+			d.target, why = im.targetOf(c.from, c.value)
+			isAddressInEntry := d.target != nil && !d.target.isUpstreamBlock && c.from != pass
+			if isAddressInEntry { // Name its upstream after the key of the map entry.
 				d.target.label = hostOf(c.from.name)
 			}
 		}
-		if c.to == "" && !convert.Unconditional(c.conditions) {
+		if nginxRefuses && !convert.Unconditional(c.conditions) {
 			d.conditions.Refuse = true
 			all = append(all, d)
 			continue
@@ -49,7 +52,7 @@ func (im *importer) destinations(server *directive, in inputs) (all []destinatio
 		if d.target == nil {
 			failed, reasons = append(failed, d), append(reasons, why)
 		}
-		// Without a route of their own, the clients of an address that is left out would get to another one.
+		// If a destination cannot be imported, its route must refuse, or its clients would fall through to a later route.
 		d.conditions.Refuse = d.target == nil && !convert.Unconditional(c.conditions)
 		all = append(all, d)
 		found = found || d.target != nil
@@ -64,7 +67,7 @@ func (im *importer) destinations(server *directive, in inputs) (all []destinatio
 			im.noteStricter(d.from, "left out, because %s; its clients are refused", reasons[i])
 		case d.port != 0:
 			im.noteStricter(d.from, "left out, because %s; this port gets no listener", reasons[i])
-		case d.to != "":
+		case d.value != "":
 			im.noteStricter(d.from, "left out, because %s; clients that match no route are refused", reasons[i])
 		}
 	}
@@ -80,7 +83,7 @@ func hostOf(key string) string {
 	return name
 }
 
-// forPort returns the destinations of a listener with this port. Those after one for all clients are for nobody.
+// forPort returns the destinations of a listener with this port. It drops the unreachable ones after an unconditional destination.
 func forPort(all []destination, port int) []destination {
 	var here []destination
 	for _, d := range all {
@@ -95,37 +98,39 @@ func forPort(all []destination, port int) []destination {
 	return here
 }
 
-// lead writes the routes and the upstream of a listener.
-func (im *importer) lead(s *directive, to []destination, l *configs.Listener) {
+// setRoutes sets the routes and the default upstream of a listener for the stream server s.
+func (im *importer) setRoutes(s *directive, to []destination, l *configs.Listener) {
 	var routes []destination
-	var rest *target
+	var defaultTarget *target
 	for _, d := range to {
-		switch key := convert.Lacking(d.conditions, l); {
+		switch unreadableKey := convert.Lacking(d.conditions, l); {
 		case convert.Unconditional(d.conditions):
-			rest = d.target
-		case key != "" && key != "sni" && im.on(s, "mqtt_preread", false):
-			im.noteLooser(d.from, "with protocol %s, mqedge does not read the %s, so these clients are routed like all others", l.Protocol, key)
-		case key != "":
+			defaultTarget = d.target
+		case unreadableKey != "" && unreadableKey != "sni" && im.flagOn(s, "mqtt_preread", false):
+			im.noteLooser(d.from, "with protocol %s, mqedge does not read the %s, so these clients are routed like all others",
+				l.Protocol, unreadableKey)
+		case unreadableKey != "":
 			im.note(d.from, "skipped, because clients of %s have no %s that mqedge or nginx could read, so this entry never matches",
-				l.Bind[0], key)
+				l.Bind[0], unreadableKey)
 		default:
 			routes = append(routes, d)
 			l.Routes = append(l.Routes, d.conditions)
 		}
 	}
-	if l.ReadsServerNames() && !im.on(s, "ssl_preread", false) {
+	if l.ReadsServerNames() && !im.flagOn(s, "ssl_preread", false) {
 		im.noteLooser(s.named("proxy_pass")[0], "without ssl_preread, nginx sends all clients to the default, but mqedge reads server names, "+
 			"so clients can reach the other upstreams; if the main file turns ssl_preread on, import that file")
 	}
-	for i, d := range routes { // when it is known whether they depend on server names
+	for i, d := range routes { // The upstreams depend on whether any route reads server names, so l.Routes must be complete first.
 		if d.target != nil {
-			l.Routes[i].Upstream = im.use(s, d.target, l)
+			l.Routes[i].Upstream = im.addStreamUpstream(s, d.target, l)
 		}
 	}
-	if rest == nil {
+	if defaultTarget == nil {
 		return
 	}
-	l.Upstream = im.use(s, rest, l)
+	l.Upstream = im.addStreamUpstream(s, defaultTarget, l)
+	// Trailing routes to the default upstream are redundant.
 	for n := len(l.Routes) - 1; n >= 0 && l.Routes[n].Upstream == l.Upstream; n-- {
 		l.Routes = slices.Delete(l.Routes, n, n+1)
 	}

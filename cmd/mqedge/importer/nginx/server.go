@@ -14,6 +14,9 @@ import (
 // nginxDefault is the YAML comment for a value that the import writes because it is nginx's default, although the file does not set it.
 const nginxDefault = "nginx's default"
 
+// sectionComment is the key of the YAML comment for a whole listener or upstream.
+const sectionComment = ""
+
 // server imports a server block of stream {}, and then audits the block for directives that were not translated.
 //
 // The listen directives of a server share a listener if they differ only in their address. Such a group is called a kind. For example, this
@@ -26,43 +29,43 @@ const nginxDefault = "nginx's default"
 // The destinations are worked out for each kind, because a variable in proxy_pass can depend on the listen directive. For example,
 // $ssl_server_name is empty without ssl. If the destination depends on $server_port, each port gets its own listener.
 func (im *importer) server(s *directive) {
-	kinds := im.listens(s)
-	to, reasons := map[inputs][]destination{}, map[inputs]string{}
-	found, byAddressText := false, im.comparesAddressText(s)
-	for i, l := range kinds {
-		if byAddressText {
-			kinds[i].ipv4 = im.formAt(l)
+	listens := im.parseListens(s)
+	to, reasons := map[availableVars][]destination{}, map[availableVars]string{}
+	found, dependsOnIPv4Form := false, im.comparesAddressText(s) // To a map, 10.0.0.1 and ::ffff:10.0.0.1 differ.
+	for i, l := range listens {
+		if dependsOnIPv4Form {
+			listens[i].ipv4 = im.ipv4FormAt(l)
 		}
-		in := im.inputsOf(s, kinds[i])
-		if _, known := to[in]; !known {
-			to[in], reasons[in] = im.destinations(s, in)
+		vars := im.varsAt(s, listens[i])
+		if _, known := to[vars]; !known {
+			to[vars], reasons[vars] = im.destinations(s, vars)
 		}
-		found = found || to[in] != nil
+		found = found || to[vars] != nil
 	}
-	if len(kinds) == 0 {
+	if len(listens) == 0 {
 		im.noteStricter(s, "left out, because it has no listen directive that mqedge supports")
 		return
 	}
 	if !found {
-		im.noteStricter(s, "left out, because %s", reasons[im.inputsOf(s, kinds[0])])
+		im.noteStricter(s, "left out, because %s", reasons[im.varsAt(s, listens[0])])
 		return
 	}
-	if !slices.ContainsFunc(kinds, func(l listen) bool { return l.ssl }) {
+	if !slices.ContainsFunc(listens, func(l listen) bool { return l.ssl }) {
 		for _, d := range s.named("ssl_certificate") {
 			im.note(d, "skipped, because no listen directive has ssl, so nginx does not terminate TLS here; if it should, set "+
 				"tls.certificates")
 		}
 	}
-	for _, kind := range convert.Kinds(kinds, sameKind) {
-		switch in := im.inputsOf(s, kind[0]); {
-		case to[in] == nil:
-			im.noteStricter(kind[0].from, "left out, because %s", reasons[in])
-		case slices.ContainsFunc(to[in], func(d destination) bool { return d.port != 0 }):
+	for _, kind := range convert.Kinds(listens, sameKind) {
+		switch vars := im.varsAt(s, kind[0]); {
+		case to[vars] == nil:
+			im.noteStricter(kind[0].from, "left out, because %s", reasons[vars])
+		case slices.ContainsFunc(to[vars], func(d destination) bool { return d.port != 0 }):
 			for _, onePort := range convert.Kinds(byPort(kind), sameKind) {
-				im.listener(s, to[in], onePort)
+				im.listener(s, to[vars], onePort)
 			}
 		default:
-			im.listener(s, to[in], kind)
+			im.listener(s, to[vars], kind)
 		}
 	}
 	im.audit(s, []*directive{s})
@@ -72,7 +75,7 @@ func (im *importer) server(s *directive) {
 // listener cannot be imported, a note says why.
 func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	l, from := configs.DefaultListener(), kind[0].from
-	comments := map[string]string{"": im.Origin(from.place())}
+	comments := map[string]string{sectionComment: im.Origin(from.place())}
 	if kind[0].ssl {
 		tls, why := im.tls(s, comments)
 		if tls == nil {
@@ -82,15 +85,15 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		l.TLS = tls
 		l.HandshakeTimeout = im.orDefault(s, "ssl_handshake_timeout", time.Minute, ".handshake_timeout", comments)
 	}
-	if l.Bind = im.claim(kind); l.Bind == nil {
+	if l.Bind = im.reserveBinds(kind); l.Bind == nil {
 		return
 	}
-	if why := im.access(s, kind[0], &l, comments); why != "" {
+	if why := im.importAccess(s, kind[0], &l, comments); why != "" {
 		im.noteStricter(from, "left out, because %s", why)
 		return
 	}
 	l.TCP.SetKeepAlive(kind[0].keepalive)
-	im.identity(s, &l)
+	im.importCertIdentity(s, &l)
 
 	to = forPort(to, kind[0].port)
 	var why string
@@ -100,11 +103,11 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	if l.Protocol != "tcp" {
 		comments[".idle_timeout"] = strings.TrimPrefix(comments[".idle_timeout"]+", for clients without keepalive", ", ")
 	}
-	if im.lead(s, to, &l); l.Upstream == "" && l.Routes == nil {
+	if im.setRoutes(s, to, &l); l.Upstream == "" && l.Routes == nil {
 		im.noteStricter(from, "left out, because it has no upstream that can be imported")
 		return
 	}
-	im.refuseIPv4(kind, &l)
+	im.keepIPv6Only(kind, &l)
 	im.noteOverlap(&l, s)
 	if l.Protocol == "mqtt_ws" {
 		im.LoseCompression(&l)
@@ -113,22 +116,22 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	im.limitsOf[&l] = im.zoneLimits[s]
 }
 
-// orDefault returns the duration that the directive name sets for the block s. If there is no such directive, it returns normal, which is
+// orDefault returns the duration that the directive name sets for the block s. If there is no such directive, it returns fallback, which is
 // nginx's default. It then also adds a comment for the key at, such as ".idle_timeout", so that the operator sees where the value comes
 // from.
-func (im *importer) orDefault(s *directive, name string, normal time.Duration, at string, comments map[string]string) time.Duration {
-	value, d := im.duration(s, name, normal)
+func (im *importer) orDefault(s *directive, name string, fallback time.Duration, at string, comments map[string]string) time.Duration {
+	value, d := im.duration(s, name, fallback)
 	if d == nil {
 		comments[at] = nginxDefault
 	}
 	return value
 }
 
-// use returns the name of the upstream through which the stream server s reaches a target, and adds the upstream if necessary. nginx has
-// settings such as proxy_protocol and proxy_connect_timeout in the server, whereas mqedge has them in the upstream. So the upstream
-// combines the endpoints of the target with the settings of the server.
-func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
-	u, comments := configs.DefaultUpstream(), map[string]string{"": im.Origin(t.from.place())}
+// addStreamUpstream returns the name of the upstream through which the stream server s reaches a target, and adds the upstream if
+// necessary. nginx has settings such as proxy_protocol and proxy_connect_timeout in the server, whereas mqedge has them in the upstream.
+// So the upstream combines the endpoints of the target with the settings of the server.
+func (im *importer) addStreamUpstream(s *directive, t *target, l *configs.Listener) string {
+	u, comments := configs.DefaultUpstream(), map[string]string{sectionComment: im.Origin(t.from.place())}
 	u.DNS = t.dns
 	u.Endpoints, u.Health.Passive = t.endpoints, t.passive
 	if u.SendProxy = im.sendProxy(s); l.TLS != nil && l.TLS.Identity != "" {
@@ -138,7 +141,7 @@ func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
 	u.Tries = im.tries(s, "proxy_next_upstream", comments)
 	u.SourceAddresses = im.source(s, "proxy_bind")
 	u.TCP.KeepAlive = im.probes(s, "proxy_socket_keepalive", u.TCP.KeepAlive)
-	if im.on(s, "proxy_ssl", false) {
+	if im.flagOn(s, "proxy_ssl", false) {
 		u.TLS = im.upstreamTLS(s, s.inherited("proxy_ssl")[0], "proxy_ssl", t)
 	}
 	return im.upstreamFor(s, t, &u, comments, l)
@@ -147,11 +150,11 @@ func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
 // sendProxy returns the value for send_proxy, which says which version of the PROXY header the endpoints get. "proxy_protocol on" sends
 // version 1. Newer versions of nginx select version 2 with "proxy_protocol_version 2", and patched builds with "proxy_protocol v2".
 func (im *importer) sendProxy(s *directive) string {
-	version, _ := im.word(s, "proxy_protocol_version")
-	switch d := im.one(s, "proxy_protocol"); {
+	version, _ := im.literalValue(s, "proxy_protocol_version")
+	switch d := im.soleDirective(s, "proxy_protocol"); {
 	case d != nil && strings.EqualFold(d.args[0], "v2"):
 		return "v2"
-	case !im.on(s, "proxy_protocol", false):
+	case !im.flagOn(s, "proxy_protocol", false):
 		return "off"
 	case version == "2":
 		return "v2"
@@ -160,48 +163,48 @@ func (im *importer) sendProxy(s *directive) string {
 }
 
 // probes returns the idle time after which the kernel sends TCP keepalive probes to an endpoint. The result is 0 if the directive name
-// turns the probes off, as in "proxy_socket_keepalive off". Otherwise the result is normal.
-func (im *importer) probes(s *directive, name string, normal time.Duration) time.Duration {
-	if len(s.inherited(name)) > 0 && !im.on(s, name, true) {
+// turns the probes off, as in "proxy_socket_keepalive off". Otherwise the result is fallback.
+func (im *importer) probes(s *directive, name string, fallback time.Duration) time.Duration {
+	if len(s.inherited(name)) > 0 && !im.flagOn(s, name, true) {
 		return 0
 	}
-	return normal
+	return fallback
 }
 
 // upstreamFor sets the balancing of u, adds u to the draft, and returns its name. If an earlier block has produced the same upstream, it
 // returns that upstream's name instead. For example, two servers with "proxy_pass emqx" share an upstream, but they get separate upstreams
 // if only one of the servers has "proxy_protocol on".
 func (im *importer) upstreamFor(s *directive, t *target, u *configs.Upstream, comments map[string]string, l *configs.Listener) string {
-	im.noteName(t)
-	im.Balance(im.balancingFor(t, im.inputsAt(s, l)), l, u)
+	im.noteSingleHostName(t)
+	im.Balance(im.balancingFor(t, im.varsOfListener(s, l)), l, u)
 	plain := *u
 	// Sprintf would print these pointers as addresses, so it gets their values separately.
 	plain.TLS, plain.ExHook, plain.DNS = nil, nil, nil
 	shape := fmt.Sprintf("%+v %+v %+v %+v %v %v", plain, u.TLS, u.ExHook, u.DNS, l.Protocol == "grpc", l.Protocol == "http")
-	if t.known { // Two upstream blocks stay separate even if they are equal, because each has its own name.
+	if t.isUpstreamBlock { // Two upstream blocks stay separate even if they are equal, because each has its own name.
 		shape += fmt.Sprintf(" %p", t.from)
 	}
-	if name, made := im.made[shape]; made {
+	if name, made := im.upstreamNames[shape]; made {
 		return name
 	}
 	name := t.name
-	if !t.known {
+	if !t.isUpstreamBlock {
 		name = cmp.Or(t.label, convert.UpstreamName(t.addresses()[0], l))
 	}
 	name = im.AddUpstream(t.from.place(), name, convert.Ports(l.Bind)[0], u, comments)
-	im.made[shape] = name
+	im.upstreamNames[shape] = name
 	return name
 }
 
 // tries returns the value for the key tries, where 0 means all endpoints. next is proxy_next_upstream or grpc_next_upstream. The function
 // reads that directive, and the related directives that end in _tries and _timeout.
 func (im *importer) tries(s *directive, next string, comments map[string]string) int {
-	text, d := im.word(s, next+"_tries")
+	text, d := im.literalValue(s, next+"_tries")
 	n, ok := convert.Number(text)
 	if d != nil && !ok {
 		d.risk("%s is not a number, so all endpoints are tried", convert.Quote(text))
 	}
-	if limit := im.one(s, next+"_timeout"); limit != nil && strings.Trim(limit.args[0], "0smhdwMy") != "" {
+	if limit := im.soleDirective(s, next+"_timeout"); limit != nil && strings.Trim(limit.args[0], "0smhdwMy") != "" {
 		im.note(limit, "mqedge has no time limit for all tries together: connecting can take up to tries times connect_timeout")
 	}
 	switch {
@@ -220,7 +223,7 @@ func (im *importer) tries(s *directive, next string, comments map[string]string)
 // failure other than error and timeout gets a note.
 func (im *importer) never(s *directive, next string) bool {
 	if s.section() == inStream {
-		return !im.on(s, next, true)
+		return !im.flagOn(s, next, true)
 	}
 	for _, d := range s.inherited(next) {
 		if len(d.args) == 1 && d.args[0] == "off" {
@@ -245,7 +248,7 @@ func (im *importer) source(s *directive, name string) []string {
 	}
 	d := binds[0]
 	if slices.Contains(d.args, "transparent") {
-		im.lost(d, "transparent "+name, "%s", convert.NotTransparent)
+		im.noteLost(d, "transparent "+name, "%s", convert.NotTransparent)
 		return nil
 	}
 	if split := im.split(s, d.args[0]); split != nil {
@@ -253,7 +256,7 @@ func (im *importer) source(s *directive, name string) []string {
 	}
 	address, ok := convert.SourceAddress(d.args[0])
 	if !ok {
-		im.lost(d, "this source address",
+		im.noteLost(d, "this source address",
 			"skipped, because %s is not a usable source address, so the kernel chooses one; to use several addresses, list them "+
 				"in source_addresses", convert.Quote(d.args[0]))
 		return nil

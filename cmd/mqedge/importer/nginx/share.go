@@ -12,30 +12,37 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
+// In nginx, each site (http server block) at an address has its own settings, but mqedge has one listener per address. So webSettings makes
+// a listener for each site, and conflictingKey, mergeSettings and placeAccessRules combine them.
+//
+// A note is "looser" if mqedge may admit clients that nginx refuses, and "stricter" if something that nginx serves is lost.
+
 // webSettings returns a listener for the clients of a site, or why it cannot be imported.
-func (im *importer) webSettings(s *site, from listen) (l configs.Listener, comments map[string]string, why string) {
-	l, comments = configs.DefaultListener(), map[string]string{"": im.Origin(from.from.place())}
-	if from.ssl {
+func (im *importer) webSettings(s *site, at listen) (l configs.Listener, comments map[string]string, why string) {
+	l, comments = configs.DefaultListener(), map[string]string{sectionComment: im.Origin(at.from.place())}
+	if at.ssl {
 		if l.TLS, why = im.tls(s.server, comments); l.TLS == nil {
 			return l, nil, why
 		}
 	}
-	if why := im.access(s.settings, from, &l, comments); why != "" {
+	if why := im.importAccess(s.settings, at, &l, comments); why != "" {
 		return l, nil, why
 	}
-	if from.ssl || !s.forBroker || len(im.at[from.key()]) > 1 {
+	isLonePlaintextBroker := !at.ssl && s.forMQTTOrGRPC && len(im.sitesByAddress[at.addressKey()]) <= 1
+	if !isLonePlaintextBroker { // Such a site keeps mqedge's default timeout.
 		l.HandshakeTimeout = im.orDefault(s.server, "client_header_timeout", time.Minute, ".handshake_timeout", comments)
 	}
-	l.WebSocket.TrustForwarded = im.forwarders(s, from).Prefixes()
+	l.WebSocket.TrustForwarded = im.trustedForwarders(s, at).Prefixes()
 	l.WebSocket.HealthPath = s.healthPath
-	l.TCP.SetKeepAlive(from.keepalive)
+	l.TCP.SetKeepAlive(at.keepalive)
 	return l, comments, ""
 }
 
-// forwarders returns the peers whose requests name the client. Where mqedge cannot follow nginx, rules see the load balancer instead of the client.
-func (im *importer) forwarders(s *site, first listen) convert.Addresses {
-	header, from := im.word(s.settings, "real_ip_header")
-	trusted := im.balancers(s.settings)
+// trustedForwarders returns the proxies whose X-Forwarded-For is trusted. If mqedge cannot reproduce nginx's real_ip settings, there are
+// none, so access rules see the load balancer instead of the client.
+func (im *importer) trustedForwarders(s *site, first listen) convert.Addresses {
+	header, from := im.literalValue(s.settings, "real_ip_header")
+	trusted := im.trustedBalancers(s.settings)
 	switch {
 	case trusted.Empty() || strings.EqualFold(header, "proxy_protocol"):
 		return convert.Addresses{}
@@ -47,7 +54,7 @@ func (im *importer) forwarders(s *site, first listen) convert.Addresses {
 	case !strings.EqualFold(header, "X-Forwarded-For"):
 		why = "mqedge reads X-Forwarded-For and Forwarded, not " + convert.Quote(header) + ": make the load balancers send one of these " +
 			"headers, and list them in websocket.trust_forwarded"
-	case first.proxy:
+	case first.proxyProtocol:
 		why = "with proxy_protocol, mqedge treats the address in the PROXY header as the peer: " +
 			"list the load balancers that appear in that header in websocket.trust_forwarded"
 	case trusted.Most():
@@ -74,17 +81,19 @@ func (im *importer) noteRecursion(s *site, header *directive, trusted convert.Ad
 			"not in set_real_ip_from"
 		remedy = "if only load balancers have those addresses, turn real_ip_recursive on in nginx, and import again"
 	)
-	for _, location := range s.passing() {
+	for _, location := range s.proxyingLocations() {
 		deciding := location
-		if isForwarded(s.server) && !im.on(s.server, "real_ip_recursive", false) {
+		if usesRealIP(s.server) && !im.flagOn(s.server, "real_ip_recursive", false) {
 			deciding = s.server // nginx has replaced the address before it chooses a location.
 		}
-		at := cmp.Or(im.one(deciding, "real_ip_recursive"), header)
-		switch served := im.served(location); {
-		case im.on(deciding, "real_ip_recursive", false) || served.Empty():
-		case served.Not().Empty():
+		at := cmp.Or(im.soleDirective(deciding, "real_ip_recursive"), header)
+		allowed := im.allowedClients(location)
+		allowsEveryone, allowsAllTrusted := allowed.Not().Empty(), trusted.Without(allowed).Empty()
+		switch {
+		case im.flagOn(deciding, "real_ip_recursive", false) || allowed.Empty():
+		case allowsEveryone:
 			im.Detail(at.place(), "%s, so endpoints, limits and logs may see an earlier address", difference)
-		case trusted.Without(served).Empty():
+		case allowsAllTrusted:
 			im.noteStricter(at, "%s, so the access rules may refuse a request for an earlier address", difference)
 		default:
 			im.noteLooser(at, "%s, so a refused client with a trusted address could claim an allowed one: %s", difference, remedy)
@@ -92,8 +101,8 @@ func (im *importer) noteRecursion(s *site, header *directive, trusted convert.Ad
 	}
 }
 
-// differences returns the first key of two sites that would have to be the same for one listener, or "".
-func differences(a, b *configs.Listener) string {
+// conflictingKey returns the first setting that differs between two sites and keeps them from sharing a listener, or "".
+func conflictingKey(a, b *configs.Listener) string {
 	switch {
 	case !reflect.DeepEqual(a.ProxyProtocol, b.ProxyProtocol):
 		return "proxy_protocol.trust (set_real_ip_from)"
@@ -108,17 +117,18 @@ func differences(a, b *configs.Listener) string {
 	return ""
 }
 
-// join adds to l what another site at the same address has of its own.
-func (im *importer) join(l, other *configs.Listener, from listen) {
+// mergeSettings merges the settings of another site at the same address into l.
+func (im *importer) mergeSettings(l, other *configs.Listener, at listen) {
 	switch path := other.WebSocket.HealthPath; {
 	case path != "" && l.WebSocket.HealthPath != "" && path != l.WebSocket.HealthPath:
-		im.noteStricter(from.from, "%s is left out, because a listener has only one health check path, here %s", path, l.WebSocket.HealthPath)
+		im.noteStricter(at.from, "%s is left out, because a listener has only one health check path, here %s", path, l.WebSocket.HealthPath)
 	default:
 		l.WebSocket.HealthPath = cmp.Or(l.WebSocket.HealthPath, path)
 	}
 	if mine, theirs := l.MaxConnectionsPerIP, other.MaxConnectionsPerIP; mine != theirs || !slices.Equal(l.Unlimited, other.Unlimited) {
 		l.MaxConnectionsPerIP, l.Unlimited = 0, nil
-		im.noteLooser(from.from, "limit_conn differs between the sites at this address and mqedge has one limit, so there is none until you write max_connections_per_ip")
+		im.noteLooser(at.from,
+			"limit_conn differs between the sites at this address and mqedge has one limit, so there is none until you write max_connections_per_ip")
 	}
 	if l.TLS == nil {
 		return
@@ -128,21 +138,22 @@ func (im *importer) join(l, other *configs.Listener, from listen) {
 			l.TLS.Certificates = append(l.TLS.Certificates, c)
 		}
 	}
-	im.joinAlgorithms(l.TLS, other.TLS, from)
+	im.joinAlgorithms(l.TLS, other.TLS, at)
 	if mine, theirs := l.TLS.ClientAuth, other.TLS.ClientAuth; mine != theirs {
 		if mine == "none" {
 			l.TLS.ClientCAFile, l.TLS.ClientCRLFile = other.TLS.ClientCAFile, other.TLS.ClientCRLFile
 		}
 		l.TLS.ClientAuth = "request"
-		im.noteStricter(from.from, "ssl_verify_client differs between the sites at this address, so mqedge requests a certificate from all "+
+		im.noteStricter(at.from, "ssl_verify_client differs between the sites at this address, so mqedge requests a certificate from all "+
 			"clients, and some sites require one through client_cn in their routes; the certificate must have a common name, and an "+
 			"invalid one is refused on every site")
 	}
 }
 
-// divide moves the rules who may send requests from the listener to the routes of each site, as far as they are not the same for all.
-func (im *importer) divide(sites []*member, l *configs.Listener) {
-	served := slicesx.Filter(sites, func(s *member) bool { return !s.refused })
+// placeAccessRules puts allow and deny on the listener if all routes of all sites have the same lists. Otherwise they stay with the sites,
+// and become conditions of routes.
+func (im *importer) placeAccessRules(sites []*listenerSite, l *configs.Listener) {
+	served := slicesx.Filter(sites, func(s *listenerSite) bool { return !s.refused })
 	var all []access
 	for _, s := range served {
 		for _, r := range s.routes {
@@ -162,15 +173,15 @@ func (im *importer) divide(sites []*member, l *configs.Listener) {
 			}
 		}
 	}
-	if l.TLS == nil || l.TLS.ClientAuth != "request" {
+	if l.TLS == nil || l.TLS.ClientAuth != "request" { // Routes must check for a certificate only if it is optional in the handshake.
 		for _, s := range served {
 			s.certificate = false
 		}
 	}
 }
 
-// accessOf returns who gets to a location. nginx redirects and refuses by return before it looks at that.
-func (m *member) accessOf(r webRoute) access {
+// accessOf returns the access rules of a location. Redirects and refusals have none, because nginx runs "return" before allow and deny.
+func (m *listenerSite) accessOf(r webRoute) access {
 	switch {
 	case r.redirects || r.refuses:
 		return access{}
@@ -183,13 +194,13 @@ func (m *member) accessOf(r webRoute) access {
 }
 
 // behindNginx is the advice for brokers at the address of a site that stays in nginx. nginx must stay in front, because behind mqedge it
-// would see every request come from 127.0.0.1, and could not protect the brokers' location.
+// would see every request come from 127.0.0.1, which makes pages for localhost public. The brokers' location would also lose its password.
 const behindNginx = `nginx can pass MQTT clients on to mqedge: see "MQTT next to a web site" in docs/reference/nginx.md`
 
-// leaveOut adds a note about a site that does more than mqedge can.
-func (im *importer) leaveOut(s *site) {
+// noteLeftOut reports a site that stays in nginx.
+func (im *importer) noteLeftOut(s *site) {
 	why := "left out, because " + cmp.Or(s.why, "it has no location that can be imported")
-	hasWebSocket := slices.ContainsFunc(locations(s.server), upgrades)
+	hasWebSocket := slices.ContainsFunc(locations(s.server), passesUpgrades)
 	switch {
 	case s.refusedAt != "":
 		im.noteStricter(s.server, "%s; its clients at %s are refused with 404: keep nginx for all servers at that address, and remove mqedge's "+

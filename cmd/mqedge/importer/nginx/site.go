@@ -12,56 +12,61 @@ import (
 // defaultListen is the address of a server in http without listen.
 const defaultListen = "0.0.0.0:80"
 
-// site is a server of http.
+// site is a server block in http {}. Sites that share an address become one listener, whose routes tell them apart by host name.
+//
+// If a site cannot be imported but others at its address can, their listener refuses the site's requests, so no other site gets them.
 type site struct {
-	server     *directive
-	listens    []listen
-	names      hostNames  // if others share its address
-	routes     []webRoute // none: it refuses all requests
-	healthPath string
-	settings   *directive // The block whose access settings apply: the server, or its only location that passes requests on.
-	calls      bool       // It has grpc_pass.
-	forBroker  bool       // It has gRPC, or is only for MQTT over WebSocket.
-	why        string     // Why it is left out, with the line that causes that.
-	shadowed   bool       // nginx sends it no requests.
-	left       bool       // it does more than to pass on, redirect or refuse requests
-	redirects  bool       // all requests
-	refusedAt  string     // a listener that others of its address have
+	server        *directive
+	listens       []listen
+	names         hostNames  // Only read if other sites share its address.
+	routes        []webRoute // nil if it refuses all requests, or stays in nginx.
+	healthPath    string
+	settings      *directive // The block whose access settings apply: the server, or its only location that passes requests on.
+	hasGRPC       bool
+	forMQTTOrGRPC bool   // It has gRPC, or is only for MQTT over WebSocket, so it is imported even if parts are lost.
+	why           string // Why it stays in nginx, with the line that causes that.
+	unreachable   bool   // It has no name and is not the default server.
+	staysInNginx  bool   // mqedge cannot replace it, for example because it serves files.
+	redirects     bool   // It redirects all requests to https.
+	refusedAt     string // The address of the listener that now refuses its clients, or "".
 }
 
 // readSites finds the sites of an http block, and those that share an address.
 func (im *importer) readSites(http *directive) {
-	im.sites, im.at, im.done = map[*directive]*site{}, map[string][]*site{}, map[string]bool{}
-	im.secure, im.headed = map[string]bool{}, map[string]bool{}
-	for _, server := range http.named("server") { // nginx uses ssl and proxy_protocol for all servers of an address
-		for _, l := range im.addresses(server) {
-			im.secure[l.key()] = im.secure[l.key()] || l.ssl
-			im.headed[l.key()] = im.headed[l.key()] || l.proxy
+	im.sites, im.sitesByAddress, im.doneAddresses = map[*directive]*site{}, map[string][]*site{}, map[string]bool{}
+	im.hasSSL, im.hasProxyProtocol = map[string]bool{}, map[string]bool{}
+	for _, server := range http.named("server") { // nginx applies ssl and proxy_protocol to all servers of an address.
+		for _, l := range im.parseListensQuietly(server) {
+			im.hasSSL[l.addressKey()] = im.hasSSL[l.addressKey()] || l.ssl
+			im.hasProxyProtocol[l.addressKey()] = im.hasProxyProtocol[l.addressKey()] || l.proxyProtocol
 		}
 	}
 	for _, server := range http.named("server") {
-		s := &site{server: server, settings: server, listens: im.addresses(server)}
-		s.calls = slices.ContainsFunc(locations(server), func(l *directive) bool { return has(l, "grpc_pass") })
+		s := &site{server: server, settings: server, listens: im.parseListensQuietly(server)}
+		s.hasGRPC = slices.ContainsFunc(locations(server), func(l *directive) bool { return has(l, "grpc_pass") })
 		secure := slices.ContainsFunc(s.listens, func(l listen) bool { return l.ssl })
-		if s.redirects = toHTTPS(server) != nil && !secure; s.redirects {
+		s.redirects = httpsRedirect(server) != nil && !secure
+		if s.redirects {
 			s.routes = []webRoute{{location: server, redirects: true}}
-		} else if s.left = !im.webRoutes(s, secure); s.left {
-			s.routes = nil
+		} else if importable := im.readLocations(s, secure); !importable {
+			s.staysInNginx, s.routes = true, nil
 		}
-		if !s.left && has(server, "listen") {
-			s.listens = im.listens(server)
+		if !s.staysInNginx && has(server, "listen") {
+			s.listens = im.parseListens(server)
 		}
 		im.sites[server] = s
 		for _, l := range s.listens {
-			if key := l.key(); !slices.Contains(im.at[key], s) {
-				im.at[key] = append(im.at[key], s)
+			if key := l.addressKey(); !slices.Contains(im.sitesByAddress[key], s) {
+				im.sitesByAddress[key] = append(im.sitesByAddress[key], s)
 			}
 		}
 	}
 }
 
-// passing returns the locations of a site that pass requests on.
-func (s *site) passing() []*directive {
+func (s *site) servesNothing() bool { return s.routes == nil }
+
+// proxyingLocations returns the imported locations of a site that pass requests on.
+func (s *site) proxyingLocations() []*directive {
 	var all []*directive
 	for _, r := range s.routes {
 		if r.pass != nil {
@@ -71,17 +76,18 @@ func (s *site) passing() []*directive {
 	return slices.Compact(all) // A location can have several routes.
 }
 
-// isOpen reports whether a site passes on all requests of all clients.
-func (im *importer) isOpen(s *site) bool {
+// isUnrestricted reports whether a site passes on all requests of all clients.
+func (im *importer) isUnrestricted(s *site) bool {
 	restricted := func(r webRoute) bool {
-		return refusesAll(r.location) || !has(r.location, "proxy_pass") || has(r.location, "if") || !im.served(r.location).Not().Empty()
+		return refusesAll(r.location) || !has(r.location, "proxy_pass") || has(r.location, "if") || excludesSome(im.allowedClients(r.location))
 	}
-	return slices.ContainsFunc(s.routes, func(r webRoute) bool { return r.paths == nil }) && !slices.ContainsFunc(s.routes, restricted) &&
+	matchesAllPaths := func(r webRoute) bool { return r.paths == nil }
+	return slices.ContainsFunc(s.routes, matchesAllPaths) && !slices.ContainsFunc(s.routes, restricted) &&
 		!has(s.server, "if") && s.server.inherited("ssl_verify_client") == nil
 }
 
-// addresses returns the listen directives of a server that may be left out. So there are no notes about them.
-func (im *importer) addresses(server *directive) []listen {
+// parseListensQuietly is like parseListens, but makes no notes, so it suits a server that may be left out. It adds http's default address.
+func (im *importer) parseListensQuietly(server *directive) []listen {
 	if !has(server, "listen") && server.section() == inHTTP {
 		return []listen{{from: server, binds: []string{defaultListen}}}
 	}
@@ -90,19 +96,19 @@ func (im *importer) addresses(server *directive) []listen {
 		if len(d.args) == 0 || listenBinds(d) == nil || slices.Contains(d.args, "quic") || slices.Contains(d.args, "udp") {
 			continue
 		}
-		l := listen{from: d, binds: listenBinds(d), ssl: slices.Contains(d.args, "ssl"), proxy: slices.Contains(d.args, "proxy_protocol")}
-		l.first = slices.Contains(d.args, "default_server") || slices.Contains(d.args, "default")
-		for _, on := range server.named("ssl") { // before nginx 1.25.1
+		l := listen{from: d, binds: listenBinds(d), ssl: slices.Contains(d.args, "ssl"), proxyProtocol: slices.Contains(d.args, "proxy_protocol")}
+		l.isDefault = slices.Contains(d.args, "default_server") || slices.Contains(d.args, "default")
+		for _, on := range server.named("ssl") { // "ssl on" exists in nginx before 1.25.1.
 			l.ssl = l.ssl || slices.Contains(on.args, "on")
 		}
-		l.ssl, l.proxy = l.ssl || im.secure[l.key()], l.proxy || im.headed[l.key()]
+		l.ssl, l.proxyProtocol = l.ssl || im.hasSSL[l.addressKey()], l.proxyProtocol || im.hasProxyProtocol[l.addressKey()]
 		all = append(all, l)
 	}
 	return all
 }
 
-// key is the same for listen directives whose servers nginx chooses by name.
-func (l listen) key() string {
+// addressKey returns the normalised host:port by which sites are grouped. [::] counts as 0.0.0.0, because both must share a listener.
+func (l listen) addressKey() string {
 	host, port, _ := net.SplitHostPort(l.binds[0])
 	if host == "::" {
 		host = "0.0.0.0"
@@ -110,58 +116,58 @@ func (l listen) key() string {
 	return net.JoinHostPort(convert.SameHost(host), port)
 }
 
-// company returns the other sites that share an address with a server.
-func (im *importer) company(server *directive) []*site {
+// sitesSharingAddress returns the other sites that share an address with a server.
+func (im *importer) sitesSharingAddress(server *directive) []*site {
 	var others []*site
 	if s := im.sites[server]; s != nil {
 		for _, l := range s.listens {
-			others = append(others, im.at[l.key()]...)
+			others = append(others, im.sitesByAddress[l.addressKey()]...)
 		}
 	}
 	return slices.DeleteFunc(others, func(s *site) bool { return s.server == server })
 }
 
-// forwards imports a site together with those that share its addresses.
-func (im *importer) forwards(server *directive) {
+// importSite imports a site together with those that share its addresses.
+func (im *importer) importSite(server *directive) {
 	s := im.sites[server]
-	if s.routes == nil {
+	if s.servesNothing() {
 		return
 	}
-	var kinds []listen
+	var pending []listen
 	for _, l := range s.listens {
-		if im.done[l.key()] { // it was imported with another site
+		if im.doneAddresses[l.addressKey()] { // The address was imported with another site.
 			continue
 		}
-		l.with = im.familiesAt(l.key()).layout()
-		kinds = append(kinds, l)
+		l.sitesKey = im.familiesAt(l.addressKey()).groupingKey()
+		pending = append(pending, l)
 	}
-	for _, kind := range convert.Kinds(kinds, sameKind) {
-		im.Server(func() { im.webListener(kind) })
+	for _, listenGroup := range convert.Kinds(pending, sameKind) {
+		im.Server(func() { im.webListener(listenGroup) })
 	}
 }
 
-// listen returns the directive of a site for an address.
-func (s *site) listen(key string) listen {
+func (s *site) firstListenAt(key string) listen {
 	for _, l := range s.listens {
-		if l.key() == key {
+		if l.addressKey() == key {
 			return l
 		}
 	}
 	return listen{}
 }
 
-// webListener adds a listener for all sites at some addresses.
-func (im *importer) webListener(kind []listen) {
-	key := kind[0].key()
+// webListener adds one listener for a group of addresses that have the same sites and listen options. It then audits those sites for lost
+// directives.
+func (im *importer) webListener(listens []listen) {
+	key := listens[0].addressKey()
 	f := im.familiesAt(key)
-	l, comments, together := im.share(f, key)
-	var claimed []listen
-	for _, k := range kind {
-		im.done[k.key()] = true
-		for _, s := range together {
-			for _, other := range s.listens {
-				if other.key() == k.key() && !s.refused {
-					claimed = append(claimed, other)
+	l, comments, sites := im.mergeSites(f, key)
+	var servedListens []listen // The served sites' listen directives for these addresses.
+	for _, address := range listens {
+		im.doneAddresses[address.addressKey()] = true
+		for _, s := range sites {
+			for _, siteListen := range s.listens {
+				if siteListen.addressKey() == address.addressKey() && !s.refused {
+					servedListens = append(servedListens, siteListen)
 				}
 			}
 		}
@@ -169,26 +175,30 @@ func (im *importer) webListener(kind []listen) {
 	if l == nil {
 		return
 	}
-	if l.Bind = im.claim(claimed); l.Bind == nil {
+	if l.Bind = im.reserveBinds(servedListens); l.Bind == nil {
 		return
 	}
-	im.divide(together, l)
-	for _, k := range kind {
-		im.noteFamilyOptions(k.key(), claimed, l)
+	im.placeAccessRules(sites, l)
+	for _, address := range listens {
+		im.noteFamilyOptions(address.addressKey(), servedListens, l)
 	}
-	im.leadRequests(together, im.separateFamilies(f, l), l, comments)
-	im.refuseIPv4(claimed, l)
+	var byFamily families
+	if im.needsIPv6Routes(f, l) {
+		byFamily = f
+	}
+	im.setProtocolAndRoutes(sites, byFamily, l, comments)
+	im.keepIPv6Only(servedListens, l)
 	im.AddListener(l, comments)
 	var servers []*directive
-	for _, s := range together {
+	for _, s := range sites {
 		if !s.refused {
 			servers = append(servers, s.server)
 			im.limitsOf[l] = append(im.limitsOf[l], im.zoneLimits[s.settings]...)
 			im.noteSite(s.site)
-			im.audit(s.server, s.passing())
+			im.audit(s.server, s.proxyingLocations())
 		}
 	}
-	for _, s := range im.at[key] {
+	for _, s := range im.sitesByAddress[key] { // The listener does not serve the remaining sites of the address.
 		if !slices.Contains(servers, s.server) {
 			servers, s.refusedAt = append(servers, s.server), l.Bind[0]
 			im.auditNames(s.server)
@@ -197,46 +207,48 @@ func (im *importer) webListener(kind []listen) {
 	im.noteOverlap(l, servers...)
 }
 
-// share returns one listener for the sites of an address, or nil if none of them can be imported.
-func (im *importer) share(f families, key string) (l *configs.Listener, comments map[string]string, together []*member) {
-	var first *site // that was imported
+// mergeSites returns one listener with the merged settings of the sites at an address, or nil if none of them can be imported. The
+// listener has no routes yet. merged has the sites that it will serve, and those that it must refuse.
+func (im *importer) mergeSites(f families, key string) (listener *configs.Listener, comments map[string]string, merged []*listenerSite) {
+	var first *site // The first site that was imported.
 	sites, defaults := f.all(), f.defaults()
 	for _, s := range sites {
 		if len(sites) > 1 {
 			s.names = im.readHostNames(s.server, f.rivalsOf(s))
 		}
-		m := &member{site: s, routes: slices.Clone(s.routes)}
-		together = append(together, m)
-		from := s.listen(key)
+		member := &listenerSite{site: s, routes: slices.Clone(s.routes)}
+		merged = append(merged, member)
+		siteListen := s.firstListenAt(key)
 		switch {
-		case s.left || s.routes == nil:
-			m.refused = true
+		case s.staysInNginx || s.servesNothing():
+			member.refused = true
 			continue
 		case !slices.Contains(defaults, s) && s.names.none():
-			im.note(from.from, "left out, because nginx sends no requests to this server: "+
+			im.note(siteListen.from, "left out, because nginx sends no requests to this server: "+
 				"it has no server_name, and the default server is the one at %s", im.Origin(sites[0].server.place()))
-			s.shadowed = true
-			together = together[:len(together)-1]
+			s.unreachable = true
+			merged = merged[:len(merged)-1]
 			continue
 		}
-		own, ownComments, why := im.webSettings(s, from)
-		if why == "" && l != nil {
-			if different := differences(l, &own); different != "" {
+		siteSettings, siteComments, why := im.webSettings(s, siteListen)
+		if why == "" && listener != nil {
+			if different := conflictingKey(listener, &siteSettings); different != "" {
 				why = fmt.Sprintf("%s differs from that of the server at %s, and mqedge allows only one per address: "+
 					"give this server its own address", different, im.Origin(first.server.place()))
 			}
 		}
 		switch {
 		case why != "":
-			m.refused = true
-			im.noteStricter(from.from, "left out, because %s; until then its clients are refused", why)
+			member.refused = true
+			im.noteStricter(siteListen.from, "left out, because %s; until then its clients are refused", why)
 			continue
-		case l == nil:
-			l, comments, first = &own, ownComments, s
+		case listener == nil:
+			listener, comments, first = &siteSettings, siteComments, s
 		default:
-			im.join(l, &own, from)
+			im.mergeSettings(listener, &siteSettings, siteListen)
 		}
-		m.access = access{allow: own.Allow, deny: own.Deny, certificate: own.TLS != nil && own.TLS.ClientAuth == "require"}
+		needsCert := siteSettings.TLS != nil && siteSettings.TLS.ClientAuth == "require"
+		member.access = access{allow: siteSettings.Allow, deny: siteSettings.Deny, certificate: needsCert}
 	}
-	return l, comments, together
+	return listener, comments, merged
 }

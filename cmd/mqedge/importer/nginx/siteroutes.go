@@ -12,33 +12,33 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// member is a site at an address that it may share with others.
-type member struct {
+// listenerSite is a site (an http server block) as part of one listener, which it may share with other sites.
+type listenerSite struct {
 	*site
-	routes  []webRoute // its own, as they may change
-	refused bool       // it was left out, and its clients must not get to others
+	routes  []webRoute // A copy of the site's routes, because each listener adapts them.
+	refused bool       // Its requests are refused, so that they do not reach another site.
 	access
 }
 
-// access is who may send requests, as far as that is not the same for the whole listener.
+// access holds the access rules of one site or location. Rules that all routes share move to the listener instead.
 type access struct {
 	allow, deny []netip.Prefix
-	certificate bool // only with a certificate
+	certificate bool // Clients need a certificate.
 }
 
-// key is the same for members whose requests are treated in the same way.
-func (m *member) key() string {
+// groupingKey returns a text that is unique to the site, except that all refused sites share one.
+func (m *listenerSite) groupingKey() string {
 	if m.refused {
 		return "refused"
 	}
 	return fmt.Sprintf("%p", m)
 }
 
-// leadRequests writes the protocol, the routes and the upstream of a listener for sites, the first of which gets clients with an unknown name.
-// apart is the result of separateFamilies.
-func (im *importer) leadRequests(sites []*member, apart families, l *configs.Listener, comments map[string]string) {
+// setProtocolAndRoutes sets the protocol, the routes and the upstream of a listener. sites[0] is the default server. byFamily is empty
+// unless IPv4 and IPv6 clients need separate routes.
+func (im *importer) setProtocolAndRoutes(sites []*listenerSite, byFamily families, l *configs.Listener, comments map[string]string) {
 	l.Protocol = "http"
-	var mqtt, calls, others int
+	var mqttRoutes, grpcRoutes, httpRoutes int
 	for _, s := range sites {
 		if s.refused {
 			continue
@@ -47,44 +47,45 @@ func (im *importer) leadRequests(sites []*member, apart families, l *configs.Lis
 			switch {
 			case r.refuses:
 				continue
-			case r.calls:
-				calls++
+			case r.isGRPC:
+				grpcRoutes++
 				continue
-			case !r.mqtt:
-				others++
+			case !r.isMQTT:
+				httpRoutes++
 				continue
 			}
-			if mqtt++; mqtt == 1 {
+			if mqttRoutes++; mqttRoutes == 1 {
 				l.IdleTimeout = im.orDefault(r.location, "proxy_read_timeout", time.Minute, ".idle_timeout", comments)
 				comments[".idle_timeout"] = strings.TrimPrefix(comments[".idle_timeout"]+", for clients without keepalive", ", ")
 			}
 		}
 	}
-	for _, r := range passingRoutes(sites) {
-		if r.broker && !r.mqtt { // As HTTP, its clients get no longer timeout for their keepalive.
+	for _, r := range proxyingRoutes(sites) {
+		// A location that might not carry MQTT is proxied as HTTP, so mqedge does not extend the idle timeout for an MQTT keepalive.
+		if r.maybeMQTT && !r.isMQTT {
 			if timeout, d := im.duration(r.location, "proxy_read_timeout", 0); timeout > l.IdleTimeout {
 				l.IdleTimeout, comments[".idle_timeout"] = timeout, im.Origin(d.place())
 			}
 		}
 	}
 	switch {
-	case calls > 0 && mqtt+others > 0:
+	case grpcRoutes > 0 && mqttRoutes+httpRoutes > 0:
 		l.Protocol = "auto"
-		im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return !r.calls }), apart, l)
-		im.leadCalls(sites, apart, l)
+		im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return !r.isGRPC }), byFamily, l)
+		im.addGRPCRoutes(sites, byFamily, l)
 		return
-	case calls > 0:
+	case grpcRoutes > 0:
 		l.Protocol = "grpc"
-	case others == 0:
+	case httpRoutes == 0:
 		l.Protocol = "mqtt_ws"
-	case mqtt > 0:
+	case mqttRoutes > 0:
 		l.Protocol = "auto"
 	}
-	im.writeRoutes(sites, apart, l)
+	im.writeRoutes(sites, byFamily, l)
 }
 
-// passingRoutes returns the routes of sites that lead to endpoints.
-func passingRoutes(sites []*member) (passing []*webRoute) {
+// proxyingRoutes returns the routes that lead to endpoints.
+func proxyingRoutes(sites []*listenerSite) (passing []*webRoute) {
 	for _, s := range sites {
 		for i, r := range s.routes {
 			if r.pass != nil && !s.refused {
@@ -96,15 +97,18 @@ func passingRoutes(sites []*member) (passing []*webRoute) {
 }
 
 // writeRoutes writes the request headers, the routes and the upstream of a listener whose protocol is known.
-func (im *importer) writeRoutes(sites []*member, apart families, l *configs.Listener) {
-	im.readHeaders(passingRoutes(sites), l)
-	if apart.differ() {
-		im.hostRoutes(membersFor(apart.ipv6, sites), l)
+func (im *importer) writeRoutes(sites []*listenerSite, byFamily families, l *configs.Listener) {
+	im.readHeaders(proxyingRoutes(sites), l)
+	if byFamily.differ() {
+		im.hostRoutes(listenerSitesFor(byFamily.ipv6, sites), l)
 		limitToIPv6(l)
-		sites = membersFor(apart.ipv4, sites)
+		sites = listenerSitesFor(byFamily.ipv4, sites)
 	}
 	im.hostRoutes(sites, l)
-	if last := len(l.Routes) - 1; last > 0 && l.Routes[last].Refuse && l.Routes[last].Paths() == nil && l.Upstream == "" { // The last route refuses all clients that are left.
+	last := len(l.Routes) - 1
+	// Host needs no test: without l.Upstream, the last route is the default server's, which has no Host.
+	endsByRefusingAll := last > 0 && l.Routes[last].Refuse && l.Routes[last].Paths() == nil && l.Upstream == ""
+	if endsByRefusingAll { // The refusals directly before it are redundant.
 		for last--; last >= 0 && l.Routes[last].Refuse; last-- {
 			l.Routes = slices.Delete(l.Routes, last, last+1)
 		}
@@ -113,68 +117,77 @@ func (im *importer) writeRoutes(sites []*member, apart families, l *configs.List
 }
 
 // hostRoutes adds the routes of sites by their names. The first site gets all other requests.
-func (im *importer) hostRoutes(sites []*member, l *configs.Listener) {
+func (im *importer) hostRoutes(sites []*listenerSite, l *configs.Listener) {
 	for _, group := range hostGroups(sites) {
 		im.siteRoutes(group.site, group.hosts, l)
 	}
 	im.siteRoutes(sites[0], nil, l)
 }
 
-// siteRoutes adds the routes of a site for some hosts, or with none for all. No request of these hosts takes a later route.
-func (im *importer) siteRoutes(s *member, hosts []string, l *configs.Listener) {
-	whole := convert.AnyClient()
-	whole.Host = hosts
+// siteRoutes adds the routes of a site for some hosts, or for every host if hosts is nil. mqedge takes the first matching route, whereas
+// nginx stays in the chosen location even if that refuses the client. So refusing routes keep requests from falling through to a later
+// location or site. A location's guard holds the conditions from its "if" blocks.
+func (im *importer) siteRoutes(s *listenerSite, hosts []string, l *configs.Listener) {
+	wholeSite := convert.AnyClient()
+	wholeSite.Host = hosts
 	if s.refused {
-		l.Routes = append(l.Routes, refusing(whole))
+		l.Routes = append(l.Routes, refusing(wholeSite))
 		return
 	}
-	differ := slices.ContainsFunc(s.routes, func(r webRoute) bool { return r.access != nil })
-	if !differ && s.deny != nil {
-		denied := whole
+	rulesPerLocation := slices.ContainsFunc(s.routes, func(r webRoute) bool { return r.access != nil })
+	if !rulesPerLocation && s.deny != nil {
+		denied := wholeSite
 		denied.Source = s.deny
 		l.Routes = append(l.Routes, refusing(denied))
 	}
 	for i, r := range s.routes {
-		to, by := whole, s.accessOf(r)
-		if to.Path = r.paths; r.exact {
-			to.Path, to.ExactPath = nil, r.paths
+		match, rules := wholeSite, s.accessOf(r)
+		match.Path = r.paths
+		if r.exact {
+			match.Path, match.ExactPath = nil, r.paths
 		}
-		if differ && by.deny != nil {
-			denied := to
-			denied.Source = by.deny
+		// First refuse the denied addresses and hosts.
+		if rulesPerLocation && rules.deny != nil {
+			denied := match
+			denied.Source = rules.deny
 			l.Routes = append(l.Routes, refusing(denied))
 		}
-		if denied, some := forHosts(to, r.guard.notHosts...); some {
+		if denied, ok := forHosts(match, r.guard.notHosts...); ok {
 			l.Routes = append(l.Routes, refusing(denied))
 		}
-		served, some := to, true
+		// Then serve the allowed clients.
+		served, reachable := match, true
 		if r.guard.host != "" {
-			served, some = forHosts(to, r.guard.host)
+			served, reachable = forHosts(match, r.guard.host)
 		}
-		certificate := by.certificate || r.guard.certificate && l.TLS != nil && l.TLS.ClientAuth == "request"
-		if served.Source = by.allow; certificate {
+		needsCert := rules.certificate || r.guard.certificate && l.TLS != nil && l.TLS.ClientAuth == "request"
+		served.Source = rules.allow
+		if needsCert {
 			served.ClientCN = []string{"*"}
 		}
-		if some {
-			im.locationRoute(r, &served, l)
+		if reachable {
+			im.addLocationRoute(r, &served, l)
 		}
-		all, someOnly := r.paths == nil && (!r.mqtt || l.Protocol == "mqtt_ws"), by.allow != nil || certificate || r.guard.host != ""
-		if all && !someOnly {
+		// Finally refuse the location's remaining requests, if a later route could wrongly serve them.
+		isCatchAll := r.paths == nil && (!r.isMQTT || l.Protocol == "mqtt_ws")
+		restricted := rules.allow != nil || needsCert || r.guard.host != ""
+		if isCatchAll && !restricted {
 			return
 		}
-		// A route for MQTT takes only WebSockets, and nginx does not give the other requests of its location to another application.
-		diverted := r.mqtt && l.Protocol == "auto" && slices.ContainsFunc(s.routes[i+1:], func(later webRoute) bool {
-			return later.pass != nil && !later.mqtt && later.target != r.target
+		// A route for MQTT takes only WebSockets, so plain HTTP requests for its paths would fall through to another application.
+		otherAppFollows := r.isMQTT && l.Protocol == "auto" && slices.ContainsFunc(s.routes[i+1:], func(later webRoute) bool {
+			return later.pass != nil && !later.isMQTT && later.target != r.target
 		})
-		if !all && (diverted || someOnly && (differ || r.guard.certificate || r.guard.host != "")) {
-			l.Routes = append(l.Routes, refusing(to))
+		laterRulesMayBeWeaker := restricted && (rulesPerLocation || r.guard.certificate || r.guard.host != "")
+		if !isCatchAll && (otherAppFollows || laterRulesMayBeWeaker) {
+			l.Routes = append(l.Routes, refusing(match))
 		}
 	}
-	l.Routes = append(l.Routes, refusing(whole))
+	l.Routes = append(l.Routes, refusing(wholeSite))
 }
 
-// forHosts narrows a route to some host names. some is false if it is for none of them.
-func forHosts(r configs.Route, names ...string) (narrowed configs.Route, some bool) {
+// forHosts narrows a route to some host names. ok is false if the route matches none of them.
+func forHosts(r configs.Route, names ...string) (narrowed configs.Route, ok bool) {
 	if r.Host != nil {
 		patterns := route.NewPatterns(r.Host)
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !patterns.Match(name) })
@@ -188,51 +201,51 @@ func refusing(r configs.Route) configs.Route {
 	return r
 }
 
-// locationRoute sends the clients that meet the conditions of to where a location does.
-func (im *importer) locationRoute(r webRoute, to *configs.Route, l *configs.Listener) {
+// addLocationRoute adds a route with the conditions in newRoute and the action of a location. A catch-all may set l.Upstream instead.
+func (im *importer) addLocationRoute(r webRoute, newRoute *configs.Route, l *configs.Listener) {
 	switch {
 	case r.refuses:
-		to.Refuse = true
+		newRoute.Refuse = true
 	case r.redirects:
-		to.Redirect = "https"
-		im.keepRedirectPort(r.location, l)
+		newRoute.Redirect = "https"
+		im.setRedirectPort(r.location, l)
 	default:
-		to.Upstream = im.useLocation(r, *l)
-		if r.mqtt && im.passesExtensions(r.location) {
+		newRoute.Upstream = im.addLocationUpstream(r, *l)
+		if r.isMQTT && im.passesExtensions(r.location) {
 			im.LoseCompression(l)
 		}
-		to.StripPath, to.AddPath, to.RequestHeaders = r.stripPath, r.addPath, r.headers
-		switch all := to.Host == nil && r.paths == nil; {
-		case all && convert.Unconditional(*to) && r.headers == nil && r.addPath == "" && l.Protocol != "auto":
-			l.Upstream = to.Upstream
+		newRoute.StripPath, newRoute.AddPath, newRoute.RequestHeaders = r.stripPath, r.addPath, r.headers
+		switch isCatchAll := newRoute.Host == nil && r.paths == nil; {
+		case isCatchAll && convert.Unconditional(*newRoute) && r.headers == nil && r.addPath == "" && l.Protocol != "auto":
+			l.Upstream = newRoute.Upstream
 			return
-		case l.Protocol == "auto" && r.mqtt:
-			to.Protocol = "mqtt_ws"
-		case l.Protocol == "auto" && all:
-			to.Protocol = "http"
+		case l.Protocol == "auto" && r.isMQTT:
+			newRoute.Protocol = "mqtt_ws"
+		case l.Protocol == "auto" && isCatchAll:
+			newRoute.Protocol = "http"
 		}
 	}
-	l.Routes = append(l.Routes, *to)
+	l.Routes = append(l.Routes, *newRoute)
 }
 
-// useLocation returns the name of the upstream for a location. It sets the protocol of its copy of the listener to that of the endpoints.
-func (im *importer) useLocation(r webRoute, l configs.Listener) string {
-	if r.calls {
-		return im.useCalls(r, &l)
+// addLocationUpstream returns the name of a location's upstream. l is a copy, so that it can be given the protocol of the endpoints.
+func (im *importer) addLocationUpstream(r webRoute, l configs.Listener) string {
+	if r.isGRPC {
+		return im.addGRPCUpstream(r, &l)
 	}
-	if l.Protocol = "http"; r.mqtt {
+	if l.Protocol = "http"; r.isMQTT {
 		l.Protocol = "mqtt_ws"
 	}
-	return im.useWeb(r, &l)
+	return im.addHTTPUpstream(r, &l)
 }
 
-// noteSite adds the notes about a site that has a listener.
+// noteSite adds the notes about an imported site.
 func (im *importer) noteSite(s *site) {
 	if s.redirects {
 		im.noteRedirect(s.server)
 	}
 	for _, r := range s.routes {
-		if statusOf(r.location) == "204" && !s.calls {
+		if statusOf(r.location) == "204" && !s.hasGRPC {
 			im.noteStricter(r.location, "mqedge answers 404 here, not 204")
 		}
 	}

@@ -19,8 +19,8 @@ const (
 	takesTwoOrMore = 0x2000
 )
 
-// placeBit returns the bit of a mask that allows a directive in a block.
-func placeBit(block *directive) uint {
+// contextBit returns the bit of a mask that allows a directive in a block, or 0 for an unknown kind of block.
+func contextBit(block *directive) uint {
 	if block.parent == nil {
 		return 0x40000
 	}
@@ -41,12 +41,14 @@ func placeBit(block *directive) uint {
 func (d *directive) syntaxError() string {
 	masks, known := crossplane.DefaultDirectivesMatchFunc(d.name)
 	if !known { // It belongs to another module or version.
-		return d.swallowed(0)
+		return d.missingSemicolon(0)
 	}
 	problem := "nginx does not allow this directive in this block"
 	for _, mask := range masks {
-		switch n := len(d.args); {
-		case mask&placeBit(d.parent) == 0:
+		n := len(d.args)
+		countFits := n < 8 && mask>>n&1 != 0 || mask&takesAny != 0 || mask&takesOneOrMore != 0 && n >= 1 || mask&takesTwoOrMore != 0 && n >= 2
+		switch {
+		case mask&contextBit(d.parent) == 0:
 		case (mask&takesBlock != 0) != (d.block != nil):
 			problem = "a semicolon or a brace is missing"
 		case mask&takesFlag != 0 && n == 1:
@@ -54,8 +56,8 @@ func (d *directive) syntaxError() string {
 				return ""
 			}
 			problem = convert.Quote(d.args[0]) + " is neither on nor off"
-		case d.name == "if", n < 8 && mask>>n&1 != 0, mask&takesAny != 0, mask&takesOneOrMore != 0 && n >= 1, mask&takesTwoOrMore != 0 && n >= 2:
-			return d.swallowed(minArguments(mask))
+		case d.name == "if", countFits: // addCondition checks the arguments of an "if".
+			return d.missingSemicolon(minArguments(mask))
 		default:
 			problem = "it has the wrong number of arguments, perhaps because a semicolon is missing"
 		}
@@ -78,16 +80,20 @@ func minArguments(mask uint) int {
 	return 0
 }
 
-// swallowed looks for another directive among the optional arguments, which begin at first.
-func (d *directive) swallowed(first int) string {
+// missingSemicolon returns an error text if the optional arguments, from index first on, seem to contain another directive.
+func (d *directive) missingSemicolon(first int) string {
 	if d.name == "listen" || d.name == "random" || d.name == "if" { // Their translators check each argument, and some are named like directives.
 		return ""
 	}
 	for i := first; i < len(d.args); i++ {
 		word, last := d.args[i], i == len(d.args)-1
-		// Other short names, such as status or api, are also usual as host names.
-		distinct := strings.Contains(word, "_") || slices.Contains([]string{"allow", "deny", "include", "listen", "modsecurity", "return", "rewrite"}, word)
-		if word == "internal" && d.name != "server_name" || !last && distinct && rowsByName()[word] != nil || !last && i > 0 && d.args[i+1] == "on" {
+		// Directives such as status or api are not listed, because these words are also usual as host names.
+		unmistakable := strings.Contains(word, "_") ||
+			slices.Contains([]string{"allow", "deny", "include", "listen", "modsecurity", "return", "rewrite"}, word)
+		isInternal := word == "internal" && d.name != "server_name"
+		isKnownDirective := !last && unmistakable && rowsByName()[word] != nil
+		looksLikeFlag := !last && i > 0 && d.args[i+1] == "on"
+		if isInternal || isKnownDirective || looksLikeFlag {
 			return "a semicolon seems to be missing before " + convert.Quote(word)
 		}
 	}

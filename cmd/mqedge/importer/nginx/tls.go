@@ -117,15 +117,18 @@ func byDefault(s *directive, name string) convert.Place {
 // openSSL collects the settings for algorithms, records and tickets.
 func (im *importer) openSSL(s *directive) convert.OpenSSL {
 	setting := func(name string) convert.Setting {
-		if text, d := im.word(s, name); text != "" {
+		if text, d := im.literalValue(s, name); text != "" {
 			return convert.Setting{Text: text, At: d.place()}
 		}
 		return convert.Setting{}
 	}
-	pairs := s.inherited("ssl_certificate")[0].place()
+	certificatePlace := s.inherited("ssl_certificate")[0].place()
 	ciphers := convert.Setting{Text: convert.NginxCiphers, At: byDefault(s, "ssl_ciphers")}
-	o := convert.OpenSSL{Ciphers: cmp.Or(setting("ssl_ciphers"), ciphers), Groups: setting("ssl_ecdh_curve"), DHE: s.inherited("ssl_dhparam") != nil, Pairs: pairs}
-	if !im.on(s, "ssl_session_tickets", true) {
+	o := convert.OpenSSL{
+		Ciphers: cmp.Or(setting("ssl_ciphers"), ciphers), Groups: setting("ssl_ecdh_curve"),
+		DHE: s.inherited("ssl_dhparam") != nil, Pairs: certificatePlace,
+	}
+	if !im.flagOn(s, "ssl_session_tickets", true) {
 		o.NoTickets = setting("ssl_session_tickets")
 	}
 	buffer := "proxy_buffer_size" // nginx sends what this buffer holds as one record.
@@ -172,7 +175,7 @@ func (im *importer) joinAlgorithms(t, other *configs.TLS, from listen) {
 
 // clientCertificates returns a reason if clients cannot be verified as by nginx.
 func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
-	verify, d := im.word(s, "ssl_verify_client")
+	verify, d := im.literalValue(s, "ssl_verify_client")
 	switch strings.ToLower(verify) {
 	case "on":
 		t.ClientAuth = "require"
@@ -181,14 +184,14 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	case "", "off":
 		return ""
 	case "optional_no_ca":
-		im.lost(d, "client certificates",
+		im.noteLost(d, "client certificates",
 			"mqedge cannot request a client certificate without verifying it, so it requests none")
 		return ""
 	default:
 		return "ssl_verify_client " + convert.Quote(verify) + " is not understood"
 	}
-	file, from := im.word(s, "ssl_client_certificate")
-	more, trusted := im.word(s, "ssl_trusted_certificate")
+	file, from := im.literalValue(s, "ssl_client_certificate")
+	more, trusted := im.literalValue(s, "ssl_trusted_certificate")
 	switch {
 	case file != "" && more != "" && file != more:
 		im.noteStricter(trusted, "mqedge has a single CA file, client_ca_file, which is imported from ssl_client_certificate: "+
@@ -200,51 +203,51 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 		return "ssl_verify_client has no ssl_client_certificate to verify with"
 	}
 	t.ClientCAFile = im.File(file)
-	if crl, at := im.word(s, "ssl_crl"); crl != "" {
+	if crl, at := im.literalValue(s, "ssl_crl"); crl != "" {
 		t.ClientCRLFile = im.File(crl)
 		if missing := im.MissingCRL(t); missing != "" {
 			im.noteLooser(at, "%s", missing)
 		}
 	}
-	if depth := im.one(s, "ssl_verify_depth"); depth != nil {
-		im.lost(depth, "ssl_verify_depth",
+	if depth := im.soleDirective(s, "ssl_verify_depth"); depth != nil {
+		im.noteLost(depth, "ssl_verify_depth",
 			"mqedge does not limit the length of a certificate chain, but it verifies every certificate in the chain")
 	}
 	return ""
 }
 
-// upstreamTLS imports the TLS settings for connections to endpoints, which the directive on enables. The names of the others begin with ssl,
-// such as proxy_ssl.
-func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *configs.UpstreamTLS {
+// upstreamTLS imports the TLS settings for connections to endpoints. enabledBy is the directive that turns TLS on, and prefix is proxy_ssl
+// or grpc_ssl.
+func (im *importer) upstreamTLS(s, enabledBy *directive, prefix string, t *target) *configs.UpstreamTLS {
 	u := configs.DefaultUpstreamTLS()
-	if ca, _ := im.word(s, ssl+"_trusted_certificate"); ca != "" {
+	if ca, _ := im.literalValue(s, prefix+"_trusted_certificate"); ca != "" {
 		u.CAFile = im.File(ca)
 	}
-	name, named := "", im.one(s, ssl+"_name")
+	name, named := "", im.soleDirective(s, prefix+"_name")
 	if named != nil {
 		name = named.args[0]
 	}
-	verified := im.on(s, ssl+"_verify", false)
+	verified := im.flagOn(s, prefix+"_verify", false)
 	switch {
 	case !verified:
-		im.noteStricter(on, "without %s_verify, nginx accepts any certificate, but mqedge always verifies it: "+
-			"set tls.ca_file in the upstream, and tls.server_name if the certificate is not for the endpoint's host", ssl)
-	case named == nil && t.known:
+		im.noteStricter(enabledBy, "without %s_verify, nginx accepts any certificate, but mqedge always verifies it: "+
+			"set tls.ca_file in the upstream, and tls.server_name if the certificate is not for the endpoint's host", prefix)
+	case named == nil && t.isUpstreamBlock:
 		name = t.name // the name that nginx verifies
 	case named == nil && t.dns != nil:
 		name = t.dns.Name
 	}
-	if crl := im.one(s, ssl+"_crl"); crl != nil && verified {
+	if crl := im.soleDirective(s, prefix+"_crl"); crl != nil && verified {
 		im.noteLooser(crl, "mqedge does not check revocation lists for endpoints, so it connects to an endpoint even if its certificate is "+
 			"revoked")
 	}
 	if convert.IsHost(name) {
 		u.ServerName = name
 	} else if name != "" {
-		im.note(on, "the name that nginx verifies, %s, is not a host name: "+
+		im.note(enabledBy, "the name that nginx verifies, %s, is not a host name: "+
 			"set tls.server_name in the upstream if the certificate is not for the endpoint's host", convert.Quote(name))
 	}
-	certificates, keys := s.inherited(ssl+"_certificate"), s.inherited(ssl+"_certificate_key")
+	certificates, keys := s.inherited(prefix+"_certificate"), s.inherited(prefix+"_certificate_key")
 	if len(certificates) > 0 && len(keys) > 0 {
 		certificate, ok1 := im.pemFile(certificates[0])
 		key, ok2 := im.pemFile(keys[0])
@@ -252,7 +255,7 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 			u.CertFile, u.KeyFile = certificate, key
 		}
 	}
-	for _, d := range s.inherited(ssl + "_server_name") {
+	for _, d := range s.inherited(prefix + "_server_name") {
 		if !strings.EqualFold(strings.Join(d.args, " "), "on") {
 			im.Detail(d.place(), "mqedge always sends the server name (SNI) to endpoints")
 		}

@@ -4,20 +4,31 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// counted returns the variable by which a zone counts, and the clients that it does not count. nginx does not count an empty key, so networks are exempt from a limit
-// by a map that has "" for them, of a variable that geo sets by the client's address. A key that is something else is returned as it is.
-func (im *importer) counted(key string) (by string, unlimited convert.Addresses) {
-	choice := im.definedBy("map", 2, variable(key))
-	if choice == nil {
+// The numbers of arguments in "geo $variable" and "map $source $variable".
+const (
+	geoArgCount = 1
+	mapArgCount = 2
+)
+
+// resolveZoneKey returns the variable by which a limit_conn_zone counts, and the exempt clients. nginx does not count an empty key, so
+// operators exempt networks like this:
+//
+//	geo $exempt { default 0; 10.0.0.0/8 1; }
+//	map $exempt $key { 0 $binary_remote_addr; 1 ""; }
+//
+// Any other key is returned unchanged.
+func (im *importer) resolveZoneKey(key string) (by string, unlimited convert.Addresses) {
+	mapBlock := im.definedBy("map", mapArgCount, variable(key))
+	if mapBlock == nil {
 		return key, unlimited
 	}
-	networks := im.definedBy("geo", 1, variable(choice.args[0]))
-	clients := networks.values()
+	geoBlock := im.definedBy("geo", geoArgCount, variable(mapBlock.args[0]))
+	clients := geoBlock.clientsByValue() // It accepts a nil receiver.
 	if clients == nil {
 		return key, unlimited
 	}
 	for value, from := range clients {
-		entry, ok := choice.lookup(value)
+		entry, ok := mapBlock.lookup(value)
 		if !ok {
 			return key, convert.Addresses{}
 		}

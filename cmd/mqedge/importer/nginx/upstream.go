@@ -15,17 +15,18 @@ import (
 // useLoopback is the remedy for a Unix socket. If its server is an nginx site, that site must go on seeing the addresses of the clients.
 const useLoopback = "make that server listen on a loopback address, and replace unix: with that address in any set_real_ip_from that it has"
 
-// target is the target of a server, before the server's own settings are applied.
+// target is what a proxy_pass or grpc_pass points to: an upstream block, or a single address. It becomes an mqedge upstream together with
+// the settings around that directive, such as proxy_connect_timeout.
 type target struct {
-	name      string
-	from      *directive
-	known     bool   // an upstream, not an address in proxy_pass
-	label     string // a name for an address, or ""
-	endpoints []configs.Endpoint
-	dns       *configs.DNS                 // nil: none
-	places    []*directive                 // of the endpoints
-	balancing map[inputs]convert.Balancing // See balancingFor.
-	passive   configs.Passive
+	name            string
+	from            *directive
+	isUpstreamBlock bool
+	label           string // The upstream name to use for a single address, or "".
+	endpoints       []configs.Endpoint
+	dns             *configs.DNS                        // nil without DNS discovery.
+	endpointLines   []*directive                        // The directive of each endpoint, by index.
+	balancing       map[availableVars]convert.Balancing // See balancingFor.
+	passive         configs.Passive
 }
 
 // targetOf returns the target of a directive, or nil and the reason why it cannot be imported.
@@ -37,7 +38,7 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	case strings.HasPrefix(to, "unix:"):
 		return nil, name + " points to a Unix socket, which mqedge does not support: " + useLoopback
 	}
-	if u := im.blocks[to]; u != nil {
+	if u := im.upstreamBlocks[to]; u != nil {
 		if im.targets[u] == nil {
 			im.targets[u] = im.upstream(u)
 		}
@@ -55,16 +56,16 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	endpoint := configs.DefaultEndpoint()
 	endpoint.Address = address
 	t := &target{
-		name: to, from: pass, endpoints: []configs.Endpoint{endpoint}, places: []*directive{pass},
+		name: to, from: pass, endpoints: []configs.Endpoint{endpoint}, endpointLines: []*directive{pass},
 		passive: nginxPassive(),
 	}
-	if pass.computed {
-		im.resolveLater(pass, t)
+	if pass.hadVariables {
+		im.resolveAtRunTime(pass, t)
 	}
 	return t, ""
 }
 
-// nginxPassive returns the settings of a server without parameters. They are computed once, because a file may have thousands of servers.
+// nginxPassive returns nginx's default max_fails and fail_timeout. They are computed once, because a file may have thousands of endpoints.
 var nginxPassive = sync.OnceValue(func() configs.Passive {
 	p := configs.DefaultUpstream().Health.Passive
 	p.MaxFails = 1
@@ -74,13 +75,13 @@ var nginxPassive = sync.OnceValue(func() configs.Passive {
 
 // upstream reads an upstream block.
 func (im *importer) upstream(u *directive) *target {
-	t := &target{name: u.args[0], from: u, known: true, balancing: map[inputs]convert.Balancing{}}
-	var judged []configs.Passive
-	known := map[string]int{} // indices of endpoints, by address
-	ofName := nginxPassive()
+	t := &target{name: u.args[0], from: u, isUpstreamBlock: true, balancing: map[availableVars]convert.Balancing{}}
+	var passives []configs.Passive
+	indexByAddress := map[string]int{}
+	dnsPassive := nginxPassive()
 	for _, s := range u.named("server") {
 		if t.dns == nil {
-			if t.dns, ofName = im.discovered(s); t.dns != nil {
+			if t.dns, dnsPassive = im.dnsDiscovery(s); t.dns != nil {
 				continue
 			}
 		}
@@ -88,32 +89,33 @@ func (im *importer) upstream(u *directive) *target {
 		if !ok {
 			continue
 		}
-		if i, is := known[convert.SameAddress(endpoint.Address)]; is {
-			im.Detail(s.place(), "%s duplicates the server on line %d, so their weights are added together", endpoint.Address, t.places[i].line)
+		if i, is := indexByAddress[convert.SameAddress(endpoint.Address)]; is {
+			im.Detail(s.place(), "%s duplicates the server on line %d, so their weights are added together",
+				endpoint.Address, t.endpointLines[i].line)
 			t.endpoints[i].Weight = min(t.endpoints[i].Weight+endpoint.Weight, maxWeight)
 			continue
 		}
-		known[convert.SameAddress(endpoint.Address)] = len(t.endpoints)
-		t.endpoints, t.places, judged = append(t.endpoints, endpoint), append(t.places, s), append(judged, passive)
+		indexByAddress[convert.SameAddress(endpoint.Address)] = len(t.endpoints)
+		t.endpoints, t.endpointLines, passives = append(t.endpoints, endpoint), append(t.endpointLines, s), append(passives, passive)
 	}
-	if t.passive = im.passive(t, judged); judged == nil {
-		t.passive = ofName
+	if t.passive = im.commonPassive(t, passives); passives == nil {
+		t.passive = dnsPassive
 	}
 	return t
 }
 
-// passive returns the settings of most endpoints of an upstream, since mqedge has the same for all.
-func (im *importer) passive(t *target, judged []configs.Passive) configs.Passive {
+// commonPassive returns the most frequent passive health settings among the endpoints, because mqedge has one setting per upstream.
+func (im *importer) commonPassive(t *target, passives []configs.Passive) configs.Passive {
 	count, best := map[configs.Passive]int{}, nginxPassive()
-	for _, p := range judged {
+	for _, p := range passives {
 		count[p]++
 		if count[p] > count[best] {
 			best = p
 		}
 	}
-	for i, p := range judged {
+	for i, p := range passives {
 		if p != best {
-			im.note(t.places[i], "max_fails=%d fail_timeout=%s differs from the other servers, and mqedge has one setting for the whole "+
+			im.note(t.endpointLines[i], "max_fails=%d fail_timeout=%s differs from the other servers, and mqedge has one setting for the whole "+
 				"upstream: max_fails %d and fail_timeout %s",
 				p.MaxFails, p.FailTimeout, best.MaxFails, best.FailTimeout)
 		}
@@ -155,7 +157,8 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 		return e, p, false
 	}
 	if s.parent.section() == inHTTP {
-		text = withPort(text, false)
+		const secure = false // In an upstream block, the default port is 80 even with TLS.
+		text = withPort(text, secure)
 	}
 	if e.Address, ok = convert.Address(text); !ok {
 		im.noteStricter(s, "left out, because %s is not host:port", convert.Quote(text))
@@ -195,7 +198,7 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 		case "resolve":
 			host, port, _ := net.SplitHostPort(e.Address)
 			if _, err := netip.ParseAddr(host); err == nil {
-				continue // nothing to resolve
+				continue // There is nothing to resolve.
 			}
 			im.note(s, "despite resolve, this name becomes a single endpoint, because only one name per upstream can be expanded; to get "+
 				"an endpoint for each of its addresses, use dns: {name: %s, port: %s} for it instead", host, port)
@@ -206,7 +209,7 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 				"add it to endpoints when it is back (`mqedge drain` takes an endpoint out of service at runtime)")
 			return e, p, false
 		case "slow_start":
-			im.lost(s, "slow_start",
+			im.noteLost(s, "slow_start",
 				"%s is skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
 					"set it in the upstream, such as slow_start: {connects_per_second: 50, for: 30s}", convert.Quote(option))
 		default:

@@ -25,8 +25,9 @@ func (r *webRoute) uri() string {
 	return uri
 }
 
-// ownRewrite translates the rewrite of a location, if it has only one and stays in the location after it. Otherwise it returns nil.
-func ownRewrite(location *directive) *convert.Rewrite {
+// translateRewrite translates a location's only rewrite directive, which must have the flag break, and marks it as translated. Otherwise it
+// returns nil.
+func translateRewrite(location *directive) *convert.Rewrite {
 	found := location.named("rewrite")
 	if len(found) != 1 || len(found[0].args) != 3 || found[0].args[2] != "break" {
 		return nil
@@ -40,31 +41,31 @@ func ownRewrite(location *directive) *convert.Rewrite {
 func (r *webRoute) pathRule() (w *convert.Rewrite, ok bool) {
 	uri := r.uri()
 	switch {
-	case uri == "":
+	case uri == "": // proxy_pass http://emqx
 		return r.rewrite, true
-	case !r.pass.computed && r.isExpression():
+	case !r.pass.hadVariables && r.isRegexp(): // nginx does not allow a fixed URI here.
 		return nil, false
-	case !r.pass.computed && uri == r.written():
+	case !r.pass.hadVariables && uri == r.pattern(): // location /mqtt { proxy_pass http://emqx/mqtt; }
 		return r.rewrite, true
-	case !r.pass.computed: // The URI replaces the path of the location, unless a rewrite has matched.
-		w = convert.NewRewrite("^"+regexp.QuoteMeta(r.written())+"(.*)", uri+"$1")
+	case !r.pass.hadVariables: // The URI replaces the path of the location, unless a rewrite has matched.
+		w = convert.NewRewrite("^"+regexp.QuoteMeta(r.pattern())+"(.*)", uri+"$1")
 		if w != nil && r.rewrite != nil {
 			w = r.rewrite.Or(w)
 		}
 		return w, w != nil
-	case r.rewrite != nil: // It changes $uri and the numbered groups.
+	case r.rewrite != nil: // The rewrite changes $uri and the numbered groups, which the URI may use.
 		return nil, false
 	}
 	// With variables, the URI replaces the whole path and the query. A broker does not mind that mqedge keeps the query.
 	path, keepsQuery := strings.CutSuffix(uri, "$is_args$args")
 	switch {
-	case wholeRequest.MatchString(uri) && strings.Count(wholeRequest.ReplaceAllString(uri, ""), "$") == 0:
+	case wholeRequest.MatchString(uri) && strings.Count(wholeRequest.ReplaceAllString(uri, ""), "$") == 0: // http://emqx/v1$request_uri
 		w = convert.NewRewrite("(.*)", wholeRequest.ReplaceAllString(uri, "$$1"))
-	case !keepsQuery && !r.broker:
-	case !strings.Contains(path, "$"):
-		w = convert.NewRewrite("^", path)
-	case r.modifier() == "~":
-		w = convert.NewRewrite(r.written(), path)
+	case !keepsQuery && !r.maybeMQTT: // nginx drops the query, which routes cannot do, so w stays nil.
+	case !strings.Contains(path, "$"): // http://$backend/mqtt, where $backend is a constant.
+		w = convert.NewRewrite("^", path) // ^ matches every path, and a rewrite replaces the whole path.
+	case r.modifier() == "~": // The path may use the location's groups, such as $1.
+		w = convert.NewRewrite(r.pattern(), path)
 	}
 	return w, w != nil
 }
@@ -72,7 +73,7 @@ func (r *webRoute) pathRule() (w *convert.Rewrite, ok bool) {
 // changePaths returns the routes that give endpoints the same paths as a location does, or the risk if that is not possible.
 func (im *importer) changePaths(r webRoute) (routes []webRoute, risk string) {
 	const impossible = "mqedge cannot replace the path in this way, so clients could reach other paths of the endpoints"
-	if r.pass == nil || r.calls {
+	if r.pass == nil || r.isGRPC {
 		return []webRoute{r}, ""
 	}
 	w, ok := r.pathRule()
@@ -82,13 +83,14 @@ func (im *importer) changePaths(r webRoute) (routes []webRoute, risk string) {
 	if w == nil {
 		return []webRoute{r}, ""
 	}
-	changed := w.Routes(convert.TextRoute("path", r.paths))
+	changed := w.Routes(convert.TextRoute("path", r.paths)) // These routes refuse the paths whose rewrite mqedge cannot express.
 	// Devices use one path, but a web site is of no use without the paths below its location.
-	directory := strings.TrimSuffix(r.written(), "/") + "/"
-	loses := func(c configs.Route) bool {
-		return c.Refuse && !r.broker && (c.Path == nil || c.Path[0] == directory+"*")
+	directory := strings.TrimSuffix(r.pattern(), "/") + "/"
+	breaksWebSite := func(c configs.Route) bool {
+		coversDirectory := c.Path == nil || c.Path[0] == directory+"*" // A nil Path matches all paths.
+		return c.Refuse && !r.maybeMQTT && coversDirectory
 	}
-	if slices.ContainsFunc(changed, loses) || !slices.ContainsFunc(changed, func(c configs.Route) bool { return !c.Refuse }) {
+	if slices.ContainsFunc(changed, breaksWebSite) || !slices.ContainsFunc(changed, func(c configs.Route) bool { return !c.Refuse }) {
 		return []webRoute{r}, impossible
 	}
 	for _, c := range changed {
@@ -98,7 +100,10 @@ func (im *importer) changePaths(r webRoute) (routes []webRoute, risk string) {
 			im.NoteRefusedPaths(r.location.place(), w, c)
 		}
 		part.paths, part.stripPath, part.addPath = slices.Concat(c.Path, c.ExactPath), c.StripPath, c.AddPath
-		part.exact = c.ExactPath != nil || !c.StripPath && slices.ContainsFunc(c.Path, func(p string) bool { return !strings.HasSuffix(p, "*") })
+		// In mqedge, "path: /a" also matches /a/b. That suits a prefix to strip, but any other path without a final * needs exact_path.
+		hasFixedEnd := func(p string) bool { return !strings.HasSuffix(p, "*") }
+		needsExactPath := !c.StripPath && slices.ContainsFunc(c.Path, hasFixedEnd)
+		part.exact = c.ExactPath != nil || needsExactPath
 		routes = append(routes, part)
 	}
 	return routes, ""

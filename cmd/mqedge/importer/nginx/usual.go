@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// usualContent returns what matters to mqedge in a file that comes with nginx or certbot. usual is false for other files.
-func (d *directive) usualContent() (lines []string, usual bool) {
+// stockContent returns what matters to mqedge in a stock file, which is one that comes with nginx or certbot.
+func (d *directive) stockContent() (lines []string, isStock bool) {
 	path := strings.Join(d.args, " ")
 	switch name := strings.ToLower(filepath.Base(path)); {
 	case d.section() != inHTTP:
@@ -24,16 +24,16 @@ func (d *directive) usualContent() (lines []string, usual bool) {
 	}
 }
 
-// isUsual reports whether the import knows enough about an included file without reading it.
-func (d *directive) isUsual() bool {
-	_, usual := d.usualContent()
-	return usual
+// includesStockFile reports whether the import knows enough about an included file without reading it.
+func (d *directive) includesStockFile() bool {
+	_, isStock := d.stockContent()
+	return isStock
 }
 
-// assumeUsualContent puts the usual content of a missing file after its include. A TLS setting of the block itself takes precedence,
-// because the file cannot have it too.
-func (d *directive) assumeUsualContent() {
-	lines, _ := d.usualContent()
+// assumeStockContent puts the usual content of a missing file after its include. A TLS setting of the block itself takes precedence,
+// because nginx rejects duplicates, so the real file cannot have that setting.
+func (d *directive) assumeStockContent() {
+	lines, _ := d.stockContent()
 	block := d.parent
 	for _, line := range slices.Backward(lines) {
 		words := strings.Fields(line)
@@ -45,12 +45,12 @@ func (d *directive) assumeUsualContent() {
 	}
 }
 
-// noteMissing says what the import assumes about a usual file that cannot be read.
+// noteMissing says what the import assumes about a stock file that cannot be read.
 func (im *importer) noteMissing(include *directive) {
-	if lines, _ := include.usualContent(); lines != nil {
+	if lines, _ := include.stockContent(); lines != nil {
 		im.note(include, "%s; its usual content is assumed (%s): if yours differs, copy it to this host and import again",
-			include.unread, strings.Join(lines, "; "))
+			include.readFailure, strings.Join(lines, "; "))
 		return
 	}
-	im.Detail(include.place(), "%s; it is skipped, because mqedge needs nothing from this file", include.unread)
+	im.Detail(include.place(), "%s; it is skipped, because mqedge needs nothing from this file", include.readFailure)
 }

@@ -17,7 +17,7 @@ func parseTime(text string) (time.Duration, bool) {
 		"ms": time.Millisecond, "s": time.Second, "": time.Second, "m": time.Minute, "h": time.Hour, "d": 24 * time.Hour,
 		"w": 7 * 24 * time.Hour, "M": 30 * 24 * time.Hour, "y": 365 * 24 * time.Hour,
 	}
-	const most = 10 * 365 * 24 * time.Hour
+	const maxTime = 10 * 365 * 24 * time.Hour
 	var sum time.Duration
 	if text == "" {
 		return 0, false
@@ -29,10 +29,10 @@ func parseTime(text string) (time.Duration, bool) {
 		}
 		n, _ := strconv.ParseInt(m[1], 10, 64)
 		unit := units[m[2]]
-		if time.Duration(n) > most/unit {
+		if time.Duration(n) > maxTime/unit {
 			return 0, false
 		}
-		if sum += time.Duration(n) * unit; sum > most {
+		if sum += time.Duration(n) * unit; sum > maxTime {
 			return 0, false
 		}
 		text = text[len(m[0]):]
@@ -53,16 +53,16 @@ func parseSize(text string) int64 {
 	return int64(n)
 }
 
-// duration returns the time of a directive, or normal, and the directive if it has a usable time.
-func (im *importer) duration(d *directive, name string, normal time.Duration) (time.Duration, *directive) {
-	text, found := im.word(d, name)
+// duration returns the time that the directive name sets for a block, and that directive. If none is usable, it returns fallback and nil.
+func (im *importer) duration(block *directive, name string, fallback time.Duration) (time.Duration, *directive) {
+	text, found := im.literalValue(block, name)
 	if found == nil || text == "" {
-		return normal, nil
+		return fallback, nil
 	}
 	value, ok := parseTime(text)
 	if !ok || value <= 0 {
-		im.note(found, "%s is not a duration that mqedge accepts, so the default of %s is used instead", convert.Quote(text), normal)
-		return normal, nil
+		im.note(found, "%s is not a duration that mqedge accepts, so the default of %s is used instead", convert.Quote(text), fallback)
+		return fallback, nil
 	}
 	return value, found
 }

@@ -10,19 +10,21 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// choice is the value that a text with variables has for some clients.
+// choice is one possible value of a text with variables, together with the clients that get it. Choices become routes. For example,
+// "map $ssl_server_name $up { a.example eu; default us; }" gives $up two choices: eu for the SNI a.example, and us for all other clients.
 type choice struct {
-	conditions configs.Route // without an upstream
-	port       int           // of the listener, or 0 for all
-	to         string        // "": nginx refuses them
+	conditions configs.Route // Only the conditions are set.
+	port       int           // The listener's port, or 0 for all ports.
+	value      string        // If it is "", nginx refuses these clients.
 	from       *directive
 	inexact    []inexactKey // The keys of maps that conditions do not express exactly.
 }
 
-// leadingTo returns the choice with the value of an entry in a block. Without an entry, the value is empty.
-func (c choice) leadingTo(entry, block *directive) choice {
-	if c.to, c.from = "", block; entry != nil {
-		c.to, c.from = entry.args[0], entry
+// withValueOf returns a copy of c with the value of an entry in a block. If entry is nil, the value is empty.
+func (c choice) withValueOf(entry, block *directive) choice {
+	c.value, c.from = "", block
+	if entry != nil {
+		c.value, c.from = entry.args[0], entry
 	}
 	return c
 }
@@ -31,16 +33,16 @@ func (c choice) leadingTo(entry, block *directive) choice {
 type definition struct {
 	*directive
 	captured *directive // An entry whose regular expression takes over the variable, or nil.
-	results  map[inputs]evaluation
+	results  map[availableVars]evaluation
 }
 
-// evaluation is what a definition gives for some inputs.
+// evaluation is the result of a definition on one kind of listener. For example, $ssl_server_name is empty on a listener without TLS.
 type evaluation struct {
 	values []choice
-	why    string // there are none
+	why    string // Why the definition cannot be imported, or "".
 }
 
-// These keep a file from growing without limit, since the values of a variable can contain others, and even itself.
+// These limit the expansion of variables, since a variable's values can contain other variables, and even itself.
 const (
 	maxChoices = 20_000
 	maxValue   = 1000 // bytes
@@ -48,12 +50,12 @@ const (
 
 var anyVariable = regexp.MustCompile(`\$(?:\{\w+\}|\w+)`)
 
-// readVariables records which variables are set by other values.
+// readVariables indexes the map, geo and split_clients blocks by the variable that they define.
 func (im *importer) readVariables(block *directive) {
 	clear(im.variables)
 	for _, d := range block.block { // A later definition replaces an earlier one.
-		if d.setsVariable() && len(d.args) > 0 && d.block != nil {
-			im.variables[variable(d.args[len(d.args)-1])] = &definition{directive: d, results: map[inputs]evaluation{}}
+		if d.isVariableBlock() && len(d.args) > 0 && d.block != nil {
+			im.variables[variable(d.args[len(d.args)-1])] = &definition{directive: d, results: map[availableVars]evaluation{}}
 		}
 	}
 	for _, d := range block.named("map") {
@@ -74,31 +76,31 @@ func (im *importer) readCaptures(entry *directive) {
 	}
 }
 
-// choices returns the values of a text, in the order of routes. The last one is for all clients that take no other. left is how many may be
-// looked at.
-func (im *importer) choices(text string, from *directive, in inputs, left *int) (all []choice, why string) {
+// choices expands the variables in a text, and returns the possible values in the order of routes. The last one is the default. budget is
+// the number of values that may still be examined. Here and below, a non-empty why means failure.
+func (im *importer) choices(text string, from *directive, vars availableVars, budget *int) (all []choice, why string) {
 	at, d := anyVariable.FindStringIndex(text), (*definition)(nil)
 	if at != nil {
 		d = im.variables[variable(text[at[0]:at[1]])]
 	}
-	if d == nil { // a variable that is left has no target
-		return []choice{{conditions: convert.AnyClient(), to: text, from: from}}, ""
+	if d == nil { // An unknown variable stays in the text, and targetOf rejects it.
+		return []choice{{conditions: convert.AnyClient(), value: text, from: from}}, ""
 	}
-	values, why := im.evaluate(d, in)
+	values, why := im.evaluate(d, vars)
 	if why != "" {
 		return nil, convert.Quote(from.name) + " depends on " + convert.Quote(text[at[0]:at[1]]) + ", and " + why
 	}
 	for _, v := range values {
-		if *left--; *left < 0 || len(text) > maxValue {
+		if *budget--; *budget < 0 || len(text) > maxValue {
 			return nil, convert.Quote(from.name) + " has too many possible values"
 		}
-		whole := text[:at[0]] + v.to + text[at[1]:]
-		if strings.HasPrefix(whole, ":") { // a port without a host
+		whole := text[:at[0]] + v.value + text[at[1]:]
+		if strings.HasPrefix(whole, ":") { // A port without a host leads nowhere.
 			whole = ""
 		}
-		inner := []choice{{conditions: convert.AnyClient(), to: whole, from: v.from}}
-		if d.name != "geo" || !strings.Contains(v.to, "$") { // whose values are no variables
-			if inner, why = im.choices(whole, v.from, in, left); why != "" {
+		inner := []choice{{conditions: convert.AnyClient(), value: whole, from: v.from}}
+		if d.name != "geo" || !strings.Contains(v.value, "$") { // nginx does not expand variables in the values of geo.
+			if inner, why = im.choices(whole, v.from, vars, budget); why != "" {
 				return nil, why
 			}
 		}
@@ -110,43 +112,47 @@ func (im *importer) choices(text string, from *directive, in inputs, left *int) 
 			if !ok || v.port != 0 && c.port != 0 && v.port != c.port {
 				continue
 			}
-			all = append(all, choice{both, cmp.Or(v.port, c.port), c.to, c.from, slices.Concat(v.inexact, c.inexact)})
+			all = append(all, choice{
+				conditions: both, port: cmp.Or(v.port, c.port), value: c.value, from: c.from, inexact: slices.Concat(v.inexact, c.inexact),
+			})
 		}
 	}
 	return all, ""
 }
 
-// evaluate is values, computed only once for the same inputs.
-func (im *importer) evaluate(d *definition, in inputs) (all []choice, why string) {
+// evaluate caches the results of computeChoices, and detects cycles.
+func (im *importer) evaluate(d *definition, vars availableVars) (all []choice, why string) {
 	if d.captured != nil {
 		return nil, "its " + d.name + " never matches in nginx, because a capture group at " + im.Origin(d.captured.place()) +
 			" has the name of its variable: if it should, rename the group"
 	}
-	result, known := d.results[in]
+	result, known := d.results[vars]
 	if !known {
-		d.results[in] = evaluation{why: "that variable is defined in terms of itself"} // Only a recursive call sees this.
-		result.values, result.why = im.values(d.directive, in)
-		d.results[in] = result
+		d.results[vars] = evaluation{why: "that variable is defined in terms of itself"} // Only a recursive call sees this.
+		result.values, result.why = im.computeChoices(d.directive, vars)
+		d.results[vars] = result
 	}
 	return result.values, result.why
 }
 
-// values returns the values that a map, geo or split_clients sets.
-func (im *importer) values(d *directive, in inputs) (all []choice, why string) {
+// computeChoices returns the values that a map, geo or split_clients sets.
+func (im *importer) computeChoices(d *directive, vars availableVars) (all []choice, why string) {
 	source := ""
 	if len(d.args) > 1 {
 		source = variable(d.args[0])
 	}
 	if inner := im.variables[source]; d.name == "map" && inner != nil {
-		return im.mapped(d, inner, in)
+		return im.chainedMapChoices(d, inner, vars)
 	}
-	t := table{importer: im, ipv4: plainIPv4 | mappedIPv4, rest: choice{conditions: convert.AnyClient(), from: d}}
-	t.from = map[string]*directive{}
-	if source == "remote_addr" && !in.proxy { // A PROXY header can have either form.
-		t.ipv4 = in.ipv4
+	t := table{importer: im, ipv4: plainIPv4 | mappedIPv4, fallback: choice{conditions: convert.AnyClient(), from: d}}
+	t.firstEntry = map[string]*directive{}
+	if source == "remote_addr" && !vars.proxy { // A PROXY header can carry a plain or an IPv4-mapped address.
+		t.ipv4 = vars.ipv4
 	}
-	switch rest, whyEmpty := in.withoutEmpty(d.args[0]); {
-	case rest == "" && whyEmpty != "":
+	rest, whyEmpty := vars.stripEmptyVariables(d.args[0])
+	sourceIsAlwaysEmpty := rest == "" && whyEmpty != ""
+	switch {
+	case sourceIsAlwaysEmpty:
 		return im.valueForEmpty(d, whyEmpty)
 	case d.name == "split_clients":
 		return t.shares(d)
@@ -156,14 +162,14 @@ func (im *importer) values(d *directive, in inputs) (all []choice, why string) {
 	case d.name == "geo":
 		return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
 	case source == "server_port":
-		t.key = "port"
+		t.routeKey = "port"
 	case isAddress(source):
-		t.key = "source"
+		t.routeKey = "source"
 	default:
-		if t.key = nameKey(source); t.key == "" {
-			t.key = im.scripted(source)
+		if t.routeKey = nameKey(source); t.routeKey == "" {
+			t.routeKey = im.guessNjsKey(source)
 		}
-		if t.key == "" {
+		if t.routeKey == "" {
 			return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
 		}
 	}
@@ -171,21 +177,21 @@ func (im *importer) values(d *directive, in inputs) (all []choice, why string) {
 	return t.choices(), ""
 }
 
-// mapped returns the values of a map of a variable that another block sets.
-func (im *importer) mapped(d *directive, inner *definition, in inputs) (all []choice, why string) {
-	values, why := im.evaluate(inner, in)
+// chainedMapChoices returns the values of a map of a variable that another block sets.
+func (im *importer) chainedMapChoices(d *directive, inner *definition, vars availableVars) (all []choice, why string) {
+	values, why := im.evaluate(inner, vars)
 	if why != "" {
 		return nil, why
 	}
 	for _, c := range values {
-		if strings.Contains(c.to, "$") {
-			return nil, "mqedge cannot route by " + convert.Quote(c.to)
+		if strings.Contains(c.value, "$") {
+			return nil, "mqedge cannot route by " + convert.Quote(c.value)
 		}
-		entry, ok := d.lookup(c.to)
+		entry, ok := d.lookup(c.value)
 		if !ok {
 			return nil, "mqedge cannot route by these patterns on " + convert.Quote(d.args[0])
 		}
-		all = append(all, c.leadingTo(entry, d))
+		all = append(all, c.withValueOf(entry, d))
 	}
 	return all, ""
 }
@@ -219,23 +225,26 @@ func (t *table) shares(d *directive) (all []choice, why string) {
 				return nil, convert.Quote(e.name) + " is not a valid percentage"
 			}
 		}
-		c := choice{conditions: convert.AnyClient(), to: e.args[0], from: e}
+		c := choice{conditions: convert.AnyClient(), value: e.args[0], from: e}
 		if share == left {
-			return append(t.noted(d, all), c), ""
+			t.noteShares(d, all)
+			return append(all, c), ""
 		}
-		if c.conditions.Share, left = share, left-share; share > 0 {
+		c.conditions.Share = share
+		left -= share
+		if share > 0 {
 			all = append(all, c)
 		}
 	}
-	return append(t.noted(d, all), t.rest), ""
+	t.noteShares(d, all)
+	return append(all, t.fallback), ""
 }
 
-func (t *table) noted(d *directive, all []choice) []choice {
-	if len(all) > 0 {
+func (t *table) noteShares(d *directive, shares []choice) {
+	if len(shares) > 0 {
 		t.note(d, "imported as routes with share, which splits clients by client id in the same way on every edge; the percentages are "+
 			"the same as in nginx, but individual clients may get another upstream")
 	}
-	return all
 }
 
 var percentage = regexp.MustCompile(`^(\d{1,3})(?:\.(\d{1,2}))?%$`)

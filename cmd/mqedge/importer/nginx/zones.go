@@ -29,8 +29,8 @@ func (z zoneLimit) counters(l *configs.Listener) (all []zoneCounter) {
 	return all
 }
 
-// noteSharedZones adds a note to each limit that nginx applies to several listeners together. It does not count as looser, because each
-// listener still has its limit, and leaving them out would fail the import of a very common file.
+// noteSharedZones adds a note to each limit that nginx applies to several listeners together. mqedge then admits more connections, but
+// this is not reported as a risk: each listener still has its limit, and a risk would drop the listeners of a very common configuration.
 func (im *importer) noteSharedZones() {
 	users := make(map[zoneCounter]map[*configs.Listener][]zoneLimit)
 	for _, l := range im.Config.Listeners {
@@ -49,7 +49,7 @@ func (im *importer) noteSharedZones() {
 		}
 		for _, limits := range listeners {
 			for _, limit := range limits {
-				im.lost(limit.from, "a shared limit_conn zone", "several listeners share the zone %s, but mqedge has a limit for each "+
+				im.noteLost(limit.from, "a shared limit_conn zone", "several listeners share the zone %s, but mqedge has a limit for each "+
 					"listener, so together they admit more connections: divide %s among them if the total matters", convert.Quote(counter.zone), limit.key)
 			}
 		}
