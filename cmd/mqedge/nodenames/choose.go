@@ -13,28 +13,28 @@ import (
 //   - The name that the configuration already has, as in "node: blue".
 //   - The name that EMQX has reported, such as emqx@10.0.0.11.
 //   - The name of an HAProxy server, such as emqx1 from the line "server emqx1 10.0.0.11:1883".
-//   - A numbered name, such as node1, but only if no node has a name of the first three kinds. See [site.numberNodes].
+//   - A numbered name, such as node1, but only if no node has a name of the first three kinds. See [topology.numberNodes].
 //   - A name made from the node's address. For mq.example.com:1883, that is mq, mq.example.com or mq.example.com-1883.
 //
 // A node stays without a name if every candidate could mislead the operator.
-func (s *site) nameNodes() {
-	for _, p := range s.ports {
-		p.node.name = p.node.written
+func (t *topology) nameNodes() {
+	for _, p := range t.ports {
+		p.node.name = p.node.configuredName
 	}
-	nodes := s.knownNodes()
+	nodes := t.knownNodes()
 	for _, n := range nodes {
-		if n.name == "" && !s.taken[n.reported] {
-			n.name, s.taken[n.reported] = n.reported, true
+		if n.name == "" && !t.taken[n.reportedName] {
+			n.name, t.taken[n.reportedName] = n.reportedName, true
 		}
 	}
-	s.numberNodes(nodes)
+	t.numberNodes(nodes)
 	for _, n := range nodes {
 		for _, p := range n.ports {
-			s.nameIfUnnamed(n, p.servers...)
+			t.nameIfUnnamed(n, p.servers...)
 		}
 	}
 	for _, n := range nodes {
-		s.nameIfUnnamed(n, starter.HostNames(n.ports[0].address)...)
+		t.nameIfUnnamed(n, starter.HostNames(n.ports[0].address)...)
 	}
 }
 
@@ -44,11 +44,11 @@ func (s *site) nameNodes() {
 // or two listeners of one node. If each port got its own name, an operator could drain one name and restart a node that still has clients
 // on the other port. So neither port is returned. A host name with several addresses is omitted too, because it may stand for several
 // machines.
-func (s *site) knownNodes() (known []*node) {
-	for _, h := range s.hosts {
+func (t *topology) knownNodes() (known []*node) {
+	for _, h := range t.hosts {
 		nodes := h.nodes(broker)
 		for _, n := range nodes {
-			hasEvidence := n.written != "" || n.reported != "" || n.group > 0 || len(n.ports) > 1
+			hasEvidence := n.configuredName != "" || n.reportedName != "" || n.group > 0 || len(n.ports) > 1
 			isOnlyNodeOfHost := len(nodes) == 1
 			if !h.mayBeSeveral && (hasEvidence || isOnlyNodeOfHost) {
 				known = append(known, n)
@@ -62,7 +62,7 @@ func (s *site) knownNodes() (known []*node) {
 //
 // It names either all nodes or none, because numbered names mislead when they stand beside other names. For example, if one node is called
 // emqx2@host, or has the line "server s2 10.0.0.11:1883", an operator could take node2 for that node.
-func (s *site) numberNodes(nodes []*node) {
+func (t *topology) numberNodes(nodes []*node) {
 	var addresses []string
 	for _, n := range nodes {
 		addresses = append(addresses, n.ports[0].address)
@@ -71,20 +71,20 @@ func (s *site) numberNodes(nodes []*node) {
 	for i, n := range nodes {
 		hasServerName := slices.ContainsFunc(n.ports, func(p *port) bool { return len(p.servers) > 0 })
 		hasBetterName := n.name != "" || hasServerName
-		if hasBetterName || !s.isSafeName(names[i], n) {
+		if hasBetterName || !t.isSafeName(names[i], n) {
 			return
 		}
 	}
 	for i, n := range nodes {
-		s.nameIfUnnamed(n, names[i])
+		t.nameIfUnnamed(n, names[i])
 	}
 }
 
 // nameIfUnnamed gives the node the first of the names that is safe for it. A node that already has a name keeps that name.
-func (s *site) nameIfUnnamed(n *node, names ...string) {
+func (t *topology) nameIfUnnamed(n *node, names ...string) {
 	for _, name := range names {
-		if n.name == "" && s.isSafeName(name, n) {
-			n.name, s.taken[name] = name, true
+		if n.name == "" && t.isSafeName(name, n) {
+			n.name, t.taken[name] = name, true
 		}
 	}
 }
@@ -99,8 +99,8 @@ func (s *site) nameIfUnnamed(n *node, names ...string) {
 //
 // Another service on the node's own host may share the name. So the line "server s1 10.0.0.11:18083" for EMQX's dashboard would not by
 // itself prevent the broker on 10.0.0.11 from being called s1.
-func (s *site) isSafeName(name string, n *node) bool {
+func (t *topology) isSafeName(name string, n *node) bool {
 	isOtherHostOrBroker := func(p *port) bool { return p.node != n && (p.host != n.ports[0].host || p.role == broker) }
-	isMisleading := slices.ContainsFunc(s.suggested[strings.ToLower(name)], isOtherHostOrBroker)
-	return configs.IsEndpointName(name) && !s.taken[name] && !isMisleading
+	isMisleading := slices.ContainsFunc(t.portsSuggestedBy[strings.ToLower(name)], isOtherHostOrBroker)
+	return configs.IsEndpointName(name) && !t.taken[name] && !isMisleading
 }

@@ -7,30 +7,32 @@ import (
 	"slices"
 )
 
-// node is a set of ports. At first each port is a node of its own.
+// node is a set of ports that are believed to belong to one EMQX node. At first each port is a node of its own, and [join] merges them.
 type node struct {
-	ports    []*port
-	written  string // Its name in the configuration.
-	reported string // Its name according to EMQX.
-	group    int    // The position of the operator's group, from 1.
-	name     string // The result.
+	ports          []*port
+	configuredName string // Its name in the configuration.
+	reportedName   string // Its name according to EMQX.
+	group          int    // Which --node-ports group (such as 1883+8883) has its ports, from 1; 0 for none.
+	name           string // The name that [topology.nameNodes] chooses.
 }
 
 // join makes one node of the ports. If some are known to be different nodes, it joins none, because the rest could belong to either.
 func join(ports []*port) (joined bool) {
-	all := &node{}
+	merged := &node{}
 	for _, p := range ports {
 		n := p.node
-		if differ(all.written, n.written) || differ(all.reported, n.reported) || differ(all.group, n.group) {
+		if differ(merged.configuredName, n.configuredName) || differ(merged.reportedName, n.reportedName) || differ(merged.group, n.group) {
 			return false
 		}
-		all.written, all.reported, all.group = cmp.Or(all.written, n.written), cmp.Or(all.reported, n.reported), cmp.Or(all.group, n.group)
-		if !slices.Contains(all.ports, p) {
-			all.ports = append(all.ports, n.ports...)
+		merged.configuredName = cmp.Or(merged.configuredName, n.configuredName)
+		merged.reportedName = cmp.Or(merged.reportedName, n.reportedName)
+		merged.group = cmp.Or(merged.group, n.group)
+		if !slices.Contains(merged.ports, p) {
+			merged.ports = append(merged.ports, n.ports...)
 		}
 	}
-	for _, p := range all.ports {
-		p.node = all
+	for _, p := range merged.ports {
+		p.node = merged
 	}
 	return true
 }
@@ -41,7 +43,7 @@ func differ[T comparable](a, b T) bool {
 	return a != unknown && b != unknown && a != b
 }
 
-// joinEach joins the ports of each key but "".
+// joinEach makes one node of each entry's ports. It skips the key "", which stands for an unknown name.
 func joinEach(sets map[string][]*port) {
 	for _, key := range slices.Sorted(maps.Keys(sets)) {
 		if key != "" {
@@ -51,49 +53,53 @@ func joinEach(sets map[string][]*port) {
 }
 
 // joinByName joins the ports for which EMQX or the configuration has the same name.
-func (s *site) joinByName() {
+func (t *topology) joinByName() {
 	reported, written := make(map[string][]*port), make(map[string][]*port)
-	for _, p := range s.ports {
-		reported[p.node.reported] = append(reported[p.node.reported], p)
-		written[p.node.written] = append(written[p.node.written], p)
+	for _, p := range t.ports {
+		reported[p.node.reportedName] = append(reported[p.node.reportedName], p)
+		written[p.node.configuredName] = append(written[p.node.configuredName], p)
 	}
 	joinEach(reported)
 	joinEach(written)
 }
 
-// joinGroups joins the ports of each group on each host, and returns the groups for which that fails somewhere.
-func (s *site) joinGroups(groups [][]int) (overruled [][]int) {
+// joinGroups makes one node, on each host, of each group of port numbers from the operator. It returns the groups whose ports are known to
+// be different nodes on some host.
+func (t *topology) joinGroups(groups [][]int) (overruled [][]int) {
 	for i, group := range groups {
 		isOutside := func(p *port) bool { return p.role == hookServer || !slices.Contains(group, p.number) }
-		holds := true
-		for _, h := range s.hosts {
+		joinedEverywhere := true
+		for _, h := range t.hosts {
 			ports := slices.DeleteFunc(slices.Clone(h.ports), isOutside)
 			if !join(ports) {
-				holds = false
+				joinedEverywhere = false
 				continue
 			}
 			for _, p := range ports {
 				p.role, p.node.group = broker, i+1
 			}
 		}
-		if !holds {
+		if !joinedEverywhere {
 			overruled = append(overruled, group)
 		}
 	}
 	return overruled
 }
 
-// joinParallelUpstreams joins ports of upstreams that list two or more hosts, each once. Their ports on a host are one node if the
-// upstreams have the same hosts, or if the endpoints have the same name.
-func (s *site) joinParallelUpstreams() {
+// joinParallelUpstreams handles the usual layout of one upstream per protocol. If the upstream mqtt has a:1883 and b:1883, and ws has
+// a:8083 and b:8083, then the two ports of each host are one node.
+//
+// Only upstreams with several hosts and one port per host count. Two such upstreams need either the same hosts, or the same endpoint name
+// on the host in question.
+func (t *topology) joinParallelUpstreams() {
 	sameHosts, sameServer := make(map[string][]*port), make(map[string][]*port)
-	for _, u := range s.upstreams {
+	for _, u := range t.upstreams {
 		hosts := u.distinctHosts()
 		if hasOnePortPerHost := len(hosts) == len(u.ports); !hasOnePortPerHost || len(hosts) < 2 {
 			continue
 		}
 		for i, p := range u.ports {
-			if p.role < likelyBroker {
+			if p.role == hookServer || p.role == otherService {
 				continue
 			}
 			key := fmt.Sprint(p.host.index, hosts)

@@ -17,7 +17,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// Evidence is what is known about the endpoints besides the configuration. Addresses and hosts are spelled as they are there.
+// Evidence is what is known about the endpoints besides the configuration. Addresses and hosts are spelled as in the configuration.
 type Evidence struct {
 	Brokers  []string                // The names of the upstreams that are known to lead to brokers.
 	Reported map[string]string       // The name that EMQX has reported for an address.
@@ -30,23 +30,23 @@ type Plan struct {
 	// Overruled has the groups of [Evidence] whose ports belong to several nodes, according to EMQX or the configuration.
 	Overruled [][]int
 
-	site *site
+	topology *topology
 }
 
 // New finds the nodes of a configuration, without changing it.
 func New(c *configs.Config, e Evidence) *Plan {
-	s := newSite(c, e)
-	// The best evidence comes first, because ports are not joined against what is known already.
-	s.joinByName()
-	overruled := s.joinGroups(e.Groups)
-	s.joinParallelUpstreams()
-	s.nameNodes()
-	return &Plan{Overruled: overruled, site: s}
+	t := newTopology(c, e)
+	// The best evidence comes first, because a later step never merges ports that an earlier step has found to be different nodes.
+	t.joinByName()
+	overruled := t.joinGroups(e.Groups)
+	t.joinParallelUpstreams()
+	t.nameNodes()
+	return &Plan{Overruled: overruled, topology: t}
 }
 
 // UnknownPorts returns those of the port numbers that no endpoint has, apart from hook servers.
 func UnknownPorts(c *configs.Config, numbers []int) []int {
-	ports := newSite(c, Evidence{}).ports
+	ports := newTopology(c, Evidence{}).ports
 	return slices.DeleteFunc(slices.Clone(numbers), func(number int) bool {
 		return slices.ContainsFunc(ports, func(p *port) bool { return p.number == number && p.role != hookServer })
 	})
@@ -54,7 +54,7 @@ func UnknownPorts(c *configs.Config, numbers []int) []int {
 
 // Node returns the name of the node that has an address, or "" if it is not known.
 func (p *Plan) Node(address string) string {
-	if port := p.site.find(address); port != nil {
+	if port := p.topology.find(address); port != nil {
 		return port.node.name
 	}
 	return ""
@@ -62,16 +62,17 @@ func (p *Plan) Node(address string) string {
 
 // Reported returns the name that EMQX has given for the node at an address, or "".
 func (p *Plan) Reported(address string) string {
-	if port := p.site.find(address); port != nil {
-		return port.node.reported
+	if port := p.topology.find(address); port != nil {
+		return port.node.reportedName
 	}
 	return ""
 }
 
-// Addresses returns the addresses of each node by its name. Those of brokers whose node is not known are under "".
+// Addresses returns the addresses of each node by its name. Those of brokers whose node is not known are under "". A likely broker counts
+// only on a host with a confirmed one.
 func (p *Plan) Addresses() map[string][]string {
 	all := make(map[string][]string)
-	for _, port := range p.site.ports {
+	for _, port := range p.topology.ports {
 		isBesideBroker := port.role == likelyBroker && len(port.host.nodes(broker)) > 0
 		if port.role == broker || isBesideBroker {
 			all[port.node.name] = append(all[port.node.name], port.address)
@@ -80,14 +81,14 @@ func (p *Plan) Addresses() map[string][]string {
 	return all
 }
 
-// Endpoints returns, for each upstream that has nodes, the node that each address is to have in the file. Nodes that are there already
-// stay. Each of the clusters has addresses that were seen to be one cluster.
+// Endpoints returns the node names to write into the file, by upstream and endpoint address. Names that the file already has are kept.
+// Each item of clusters lists addresses that were seen to form one cluster.
 //
-// A strict hash ranks the names in place of the addresses, so new names would give its clients other brokers. Unless those are one
-// cluster, such an upstream is skipped.
+// With hash_strict, mqedge hashes on an endpoint's node name instead of its address, so new names would send clients to other brokers.
+// Such an upstream is skipped, unless its brokers are one cluster.
 func (p *Plan) Endpoints(clusters [][]string) (nodes map[string]map[string]string, skipped []string) {
 	nodes = make(map[string]map[string]string)
-	for _, u := range p.site.upstreams {
+	for _, u := range p.topology.upstreams {
 		names, hasNewName := make(map[string]string), false
 		for i, e := range u.config.Endpoints {
 			if name := cmp.Or(e.Node, u.ports[i].node.name); name != "" {
@@ -107,15 +108,16 @@ func (p *Plan) Endpoints(clusters [][]string) (nodes map[string]map[string]strin
 	return nodes, skipped
 }
 
-// isWithin reports whether all ports of an upstream are among the addresses. Only for a port that could not be asked, another port of
-// its node counts too, because hosts can run a cluster beside independent brokers.
+// isWithin reports whether all ports of an upstream belong to the cluster that has these addresses. A port of an upstream in
+// [Evidence].Brokers must itself be among them, because a host can run a cluster's node beside an independent broker. For any other port,
+// such as one with TLS passthrough, another port of its node is enough.
 func (p *Plan) isWithin(u *upstream, addresses []string) bool {
 	ports, nodes := make(map[*port]bool), make(map[*node]bool)
 	for _, address := range addresses {
-		if port := p.site.find(address); port != nil {
+		if port := p.topology.find(address); port != nil {
 			ports[port], nodes[port.node] = true, true
 		}
 	}
-	isOutside := func(port *port) bool { return !nodes[port.node] || port.asked && !ports[port] }
+	isOutside := func(port *port) bool { return !nodes[port.node] || port.inBrokerUpstream && !ports[port] }
 	return !u.config.Discovers() && !slices.ContainsFunc(u.ports, isOutside)
 }

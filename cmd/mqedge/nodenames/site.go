@@ -20,19 +20,20 @@ type role int
 const (
 	hookServer   role = iota // It is never part of a node, and neither is any other gRPC server.
 	otherService             // It is part of a node only if the operator says so.
-	likelyBroker             // It has not responded as a broker, as when TLS is passed through.
-	broker
+	likelyBroker             // Its listener, ports or name suggest a broker, but nothing confirms that, as with TLS passthrough.
+	broker                   // It is in [Evidence].Brokers, or in one of the operator's groups of ports.
 )
 
-// site has the listed endpoints of a configuration, with one value for each host and port however they are spelled.
-type site struct {
+// topology describes the operator's site. It indexes the static endpoints by host and port, so that the ports can be grouped into nodes.
+// Different spellings of a host, such as its name and its IP address, share one entry.
+type topology struct {
 	upstreams []*upstream // Those of brokers come first.
 	hosts     []*host
 	ports     []*port
 
-	hostByName map[string]*host   // By each name and IP address.
-	suggested  map[string][]*port // The ports of which an operator may think on reading a name, which is in lower case.
-	taken      map[string]bool    // The names of nodes.
+	hostByName       map[string]*host   // By each name and IP address.
+	portsSuggestedBy map[string][]*port // By lower-case name, the ports that an operator could take that name to mean.
+	taken            map[string]bool    // The node names in use.
 }
 
 type upstream struct {
@@ -49,31 +50,31 @@ type host struct {
 }
 
 type port struct {
-	host    *host
-	number  int
-	address string // The first spelling.
-	role    role
-	asked   bool     // It is in one of the upstreams in [Evidence].
-	servers []string // The names of its endpoints, which an import takes from HAProxy's servers.
-	node    *node
+	host             *host
+	number           int
+	address          string // The first spelling.
+	role             role
+	inBrokerUpstream bool     // One of its upstreams is in [Evidence].Brokers.
+	servers          []string // The names of its endpoints, which an import takes from HAProxy's servers.
+	node             *node
 }
 
-func newSite(c *configs.Config, e Evidence) *site {
-	s := &site{hostByName: map[string]*host{}, suggested: map[string][]*port{}, taken: map[string]bool{}}
+func newTopology(c *configs.Config, e Evidence) *topology {
+	t := &topology{hostByName: map[string]*host{}, portsSuggestedBy: map[string][]*port{}, taken: map[string]bool{}}
 	roles := guessRoles(c)
 	for _, name := range e.Brokers {
 		roles[name] = broker
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Upstreams)) {
-		s.upstreams = append(s.upstreams, &upstream{name: name, config: c.Upstreams[name], role: roles[name]})
+		t.upstreams = append(t.upstreams, &upstream{name: name, config: c.Upstreams[name], role: roles[name]})
 	}
-	slices.SortStableFunc(s.upstreams, func(a, b *upstream) int { return cmp.Compare(b.role, a.role) })
-	for _, u := range s.upstreams {
+	slices.SortStableFunc(t.upstreams, func(a, b *upstream) int { return cmp.Compare(b.role, a.role) })
+	for _, u := range t.upstreams {
 		for _, endpoint := range u.config.Endpoints {
-			u.ports = append(u.ports, s.addEndpoint(endpoint, u.role, e))
+			u.ports = append(u.ports, t.addEndpoint(endpoint, u.role, e))
 		}
 	}
-	return s
+	return t
 }
 
 // guessRoles returns what the listeners suggest about each upstream.
@@ -99,55 +100,55 @@ func guessRoles(c *configs.Config) map[string]role {
 	return roles
 }
 
-func (s *site) addEndpoint(endpoint configs.Endpoint, r role, e Evidence) *port {
+func (t *topology) addEndpoint(endpoint configs.Endpoint, r role, e Evidence) *port {
 	hostName, number := split(endpoint.Address)
-	h := s.addHost(hostName, e.IPs[hostName])
-	p := s.find(endpoint.Address)
+	h := t.addHost(hostName, e.IPs[hostName])
+	p := t.find(endpoint.Address)
 	if p == nil {
-		p = &port{host: h, number: number, address: endpoint.Address, role: r, asked: r == broker}
+		p = &port{host: h, number: number, address: endpoint.Address, role: r, inBrokerUpstream: r == broker}
 		p.node = &node{ports: []*port{p}}
-		h.ports, s.ports = append(h.ports, p), append(s.ports, p)
+		h.ports, t.ports = append(h.ports, p), append(t.ports, p)
 	}
-	p.node.written = cmp.Or(p.node.written, endpoint.Node)
+	p.node.configuredName = cmp.Or(p.node.configuredName, endpoint.Node)
 	if !h.mayBeSeveral {
-		p.node.reported = cmp.Or(p.node.reported, e.Reported[endpoint.Address])
+		p.node.reportedName = cmp.Or(p.node.reportedName, e.Reported[endpoint.Address])
 	}
 	if endpoint.Name != "" {
 		p.servers = append(p.servers, endpoint.Name)
 	}
-	s.taken[endpoint.Node] = true
-	shortNode, _, _ := strings.Cut(cmp.Or(endpoint.Node, p.node.reported), "@") // Commands accept it for the whole name.
+	t.taken[endpoint.Node] = true
+	shortNode, _, _ := strings.Cut(cmp.Or(endpoint.Node, p.node.reportedName), "@") // Commands accept emqx1 for emqx1@host.
 	for _, name := range append(starter.HostNames(endpoint.Address), endpoint.Name, shortNode) {
 		name = strings.ToLower(name)
-		s.suggested[name] = append(s.suggested[name], p)
+		t.portsSuggestedBy[name] = append(t.portsSuggestedBy[name], p)
 	}
 	return p
 }
 
-func (s *site) addHost(name string, ips []netip.Addr) *host {
+func (t *topology) addHost(name string, ips []netip.Addr) *host {
 	v4 := len(slices.DeleteFunc(slices.Clone(ips), netip.Addr.Is6))
-	h := &host{index: len(s.hosts), mayBeSeveral: v4 > 1 || len(ips)-v4 > 1}
+	h := &host{index: len(t.hosts), mayBeSeveral: v4 > 1 || len(ips)-v4 > 1}
 	spellings := []string{convert.SameHost(name)}
 	if !h.mayBeSeveral {
 		for _, ip := range ips {
 			spellings = append(spellings, ip.String())
 		}
 	}
-	if i := slices.IndexFunc(spellings, func(spelling string) bool { return s.hostByName[spelling] != nil }); i >= 0 {
-		h = s.hostByName[spellings[i]]
+	if i := slices.IndexFunc(spellings, func(spelling string) bool { return t.hostByName[spelling] != nil }); i >= 0 {
+		h = t.hostByName[spellings[i]]
 	} else {
-		s.hosts = append(s.hosts, h)
+		t.hosts = append(t.hosts, h)
 	}
 	for _, spelling := range spellings {
-		s.hostByName[spelling] = cmp.Or(s.hostByName[spelling], h)
+		t.hostByName[spelling] = cmp.Or(t.hostByName[spelling], h)
 	}
 	return h
 }
 
 // find returns nil for an address that no endpoint has.
-func (s *site) find(address string) *port {
+func (t *topology) find(address string) *port {
 	name, number := split(address)
-	if h := s.hostByName[convert.SameHost(name)]; h != nil {
+	if h := t.hostByName[convert.SameHost(name)]; h != nil {
 		for _, p := range h.ports {
 			if p.number == number {
 				return p
@@ -157,7 +158,7 @@ func (s *site) find(address string) *port {
 	return nil
 }
 
-// nodes returns the nodes that have a port with at least this role on the host, in the order of the operator's groups.
+// nodes returns the nodes that have a port with at least this role on the host, in the order of the --node-ports groups.
 func (h *host) nodes(minimum role) (nodes []*node) {
 	for _, p := range h.ports {
 		if p.role >= minimum && !slices.Contains(nodes, p.node) {
