@@ -53,7 +53,7 @@ func Parse(args []string, dash int) ([]Node, Command, error) {
 		if name == "" || !validValue.MatchString(value) {
 			return nil, nil, fmt.Errorf("%q is not valid: write NODE=VALUE, where VALUE has only letters, digits and @._:-, and does not begin with -", arg)
 		}
-		nodes = append(nodes, Node{name, value})
+		nodes = append(nodes, Node{Name: name, Value: value})
 	}
 	return nodes, args[dash:], nil
 }

@@ -13,7 +13,7 @@ import (
 // Example is a rolling restart of the nodes of a real edge, which an operator can copy.
 //
 // A node's name is rarely a host that ssh can reach. init calls the nodes node1 or emqx@10.0.0.11, and ssh reads the second form as a login
-// of the user emqx. So each node of an example has a value, which is what its command needs.
+// of the user emqx. So the example writes each node as NAME=VALUE, where VALUE, such as the host, replaces {} in the command.
 type Example struct {
 	Nodes   []Node
 	Command Command
