@@ -39,7 +39,8 @@ func (s Setup) Announcements() []Announcement {
 	return append(s.PortAnnouncements(Announcement{Service: Service, SendProxy: "v2", Check: "mqtt"}), s.Announced...)
 }
 
-// PortAnnouncements returns a copy of the model for each of NodePorts. They suit every host, because a node is named after its host.
+// PortAnnouncements returns a copy of the model for each port in s.NodePorts, which lists each EMQX node's ports.
+// The copies suit every host, because a node is named after its host.
 func (s Setup) PortAnnouncements(model Announcement) (all []Announcement) {
 	for _, ports := range s.NodePorts {
 		model.Node = fmt.Sprint("${HOSTNAME}-", ports[0])

@@ -22,7 +22,7 @@ func (s Setup) HasAgents() bool { return len(s.Edges) > 0 }
 // Discovers reports whether the nodes are unknown until an agent or the Docker Engine names them.
 func (s Setup) Discovers() bool { return s.HasAgents() || s.Docker }
 
-// EdgeServesHooks reports whether the edge's file has the hooks. Agents serve them instead, because they are on the nodes' hosts.
+// EdgeServesHooks reports whether the edge's file has the hooks. Agents, if any, serve them instead, because they are on the nodes' hosts.
 func (s Setup) EdgeServesHooks() bool { return len(s.Hooks) > 0 && !s.HasAgents() }
 
 // EdgeGossipPort returns the port at which the edges gossip. The setup must have agents.

@@ -11,7 +11,7 @@ import (
 var digits = regexp.MustCompile(`\d+`)
 
 // NodeNames returns the name by which commands know each node. They are node1, node2 and so on, unless the hosts have other numbers in their own
-// names. An operator who drains node1 must not find that the host node1 or emqx-1 still has its devices.
+// names. For example, calling the host emqx-2 node1 would mislead an operator into restarting emqx-1 after draining node1.
 func (s Setup) NodeNames() (names []string) {
 	for i, node := range s.Nodes {
 		number := strconv.Itoa(i + 1)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// The usual ports, which EMQX has by default too, except for that of the hooks.
+// EMQX's default ports, and the conventional port of a hook server.
 const (
 	mqttPort            = 1883
 	webSocketPort       = 8083
@@ -14,10 +14,10 @@ const (
 	hookPort            = 9000
 )
 
-// besideNode is added to a usual port that a node on this host may have.
-const besideNode = 10000
+// localNodePortOffset is added to a usual port, because a node on this host may already listen there.
+const localNodePortOffset = 10000
 
-// HookBind returns the address that EMQX is to call. Its port is not that of a hook server, which may be on this host.
+// HookBind returns the address that EMQX is to call. It avoids the hook servers' ports, because they may run on this host.
 func (s Setup) HookBind() string { return s.unusedAddress("127.0.0.1", hookPort) }
 
 // PlainBind returns the address of the optional listener without TLS.
@@ -39,7 +39,7 @@ func (s Setup) WebSocketNodes() (addresses []string) {
 
 func (s Setup) optionalBind(port int) string {
 	if mayHaveLocalNode := len(s.RemoteNodes) < len(s.Nodes) || s.Discovers(); mayHaveLocalNode {
-		port += besideNode
+		port += localNodePortOffset
 	}
 	return s.unusedAddress(hostOf(s.Bind), port)
 }

@@ -15,7 +15,7 @@ import (
 	"text/template"
 )
 
-// HookSafeTopic is the recommended topic of the delivery check for users of hooks.
+// HookSafeTopic is the recommended topic of the delivery check if there are hooks, because hook servers get no $SYS messages.
 const HookSafeTopic = "$SYS/mqedge"
 
 // MaxCheckedNodes is the largest cluster for which the delivery check is recommended. Its cost grows with the square of the nodes.
@@ -51,7 +51,7 @@ const (
 //go:embed *.tmpl
 var templates embed.FS
 
-// Setup has the choices. Package survey adds those that depend on the nodes.
+// Setup is the input for the templates: the operator's options for `mqedge init`, and what package survey has found out about the nodes.
 type Setup struct {
 	Nodes, Hooks []string // Addresses with ports.
 	Bind         string
@@ -59,11 +59,11 @@ type Setup struct {
 	// These take the place of Nodes if the nodes are discovered.
 	Edges     []string // The gossip addresses of the edges, which all have the same port.
 	NodePorts [][]int  // The ports of each node that an agent announces.
-	Docker    bool     // The agents announce their hosts' containers. Without agents, the edge does.
+	Docker    bool     // Nodes are discovered from the local Docker Engine: by each agent, or by the edge if there are no agents.
 
 	// These come from an existing configuration.
 	Announced []Announcement // What the agent of one host announces.
-	Occupied  []string       // Addresses whose ports the hooks must not take.
+	Occupied  []string       // Addresses in use. Generated listeners avoid their ports.
 
 	RemoteNodes []string // Those of Nodes that are not on this host.
 	DNS         bool     // The only item of Nodes is a name for the addresses of all nodes.
@@ -72,7 +72,7 @@ type Setup struct {
 	TestCertificate bool
 
 	LiveMoves       bool
-	NeedsGrace      bool   // The nodes end a clean session in a takeover.
+	NeedsGrace      bool   // The nodes would end a clean session in a live move, which live_move.grace prevents.
 	DurableSessions bool   // The nodes run EMQX 5 with durable sessions, and must not get live_move.
 	SessionExpiry   string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
 
@@ -80,7 +80,7 @@ type Setup struct {
 
 	NoProxy   bool // The nodes do not expect the PROXY protocol.
 	Delivery  DeliveryCheck
-	EMQXNames map[string]string // The names that EMQX has told for some of Nodes.
+	EMQXNames map[string]string // The node names that EMQX has reported, by address in Nodes.
 }
 
 // File returns the configuration file. It is valid if the addresses and the certificate are.
@@ -129,7 +129,7 @@ func WithPort(address, port string) string {
 
 var plain = regexp.MustCompile(`^[\w/.][\w/.:@-]*\w$`)
 
-// Value returns a text as YAML, in which nothing is expanded.
+// Value returns text as a YAML scalar, quoted if necessary. It escapes ${, so that mqedge does not expand it as a variable.
 func Value(text string) string {
 	isKeyword := slices.Contains([]string{"null", "true", "false"}, strings.ToLower(text))
 	if plain.MatchString(text) && !isKeyword {
