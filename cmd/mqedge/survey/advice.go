@@ -5,7 +5,7 @@ import (
 	"context"
 )
 
-// settings returns the recommended keys that work for an upstream, and says how to get the others. Without ports, it was not asked.
+// settings returns the recommended settings that work for u, and prints how to get the others. u.ports is empty if u was not probed.
 func (u brokerUpstream) settings(ctx context.Context, o Options) Settings {
 	var s Settings
 	switch c := u.cluster(o); {
@@ -21,16 +21,16 @@ func (u brokerUpstream) settings(ctx context.Context, o Options) Settings {
 }
 
 func (u brokerUpstream) cluster(o Options) cluster {
-	o.Login = o.Login.orThatOf(u.config)
+	o.Login = o.Login.orCheckLogin(u.config)
 	c := cluster{
 		options:              o,
-		asked:                len(u.ports) > 0,
+		probed:               len(u.ports) > 0,
 		nodes:                onePerNode(responding(u.ports)),
 		size:                 len(onePerNode(u.ports)),
 		discovered:           u.config.Discovers(),
 		keepsClientsTogether: u.config.HashStrict || u.config.Balance == "first",
 	}
-	if !c.asked {
+	if !c.probed {
 		nodes := make(map[string]bool)
 		for _, e := range u.config.Endpoints {
 			nodes[cmp.Or(e.Node, e.Address)] = true

@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
-// Brokers has what the endpoints of each asked upstream have shown, by [surveyKey].
+// Brokers has the probe results for the endpoints of each probed upstream, by [surveyKey].
 type Brokers map[string][]Port
 
 // brokerUpstream is an upstream of an imported configuration that leads to brokers.
@@ -25,7 +25,8 @@ type brokerUpstream struct {
 	ports     []Port // In the order of the endpoints. The addresses from the DNS follow.
 }
 
-// surveyKey identifies the endpoints of an upstream, and how they are reached. Its name can change with the protocol of its listener.
+// surveyKey identifies an upstream by its endpoints and how they are reached. The upstream's name would not do: the file is imported again
+// after the probes, and the name can change with the listener's protocol.
 func surveyKey(u brokerUpstream) string {
 	var addresses []string
 	for _, e := range u.config.Endpoints {
@@ -34,7 +35,8 @@ func surveyKey(u brokerUpstream) string {
 	return fmt.Sprintf("%q %+v %s %+v %q %t", addresses, u.config.DNS, u.config.SendProxy, u.config.TLS, u.config.SourceAddresses, u.webSocket)
 }
 
-// mqttUpstreams returns the upstreams of the listeners for MQTT, and of the listeners with one of the undecided addresses, sorted by name.
+// mqttUpstreams returns the upstreams of the MQTT listeners and of the undecided listeners, sorted by name. A listener is undecided if the
+// import gave it protocol tcp, but it may carry MQTT. undecided has the first bind address of each.
 func mqttUpstreams(c *configs.Config, undecided []string) (upstreams []brokerUpstream) {
 	plain, webSocket := make(map[string]bool), make(map[string]bool)
 	for _, l := range c.Listeners {
@@ -55,12 +57,12 @@ func isUndecided(l *configs.Listener, undecided []string) bool {
 	return l.Protocol == "tcp" && slices.Contains(undecided, l.Bind[0])
 }
 
-// AskBrokers says which endpoints of an import may be brokers, asks them, and prints what they have shown.
+// AskBrokers probes the endpoints of an import that may be brokers, and prints them and any failures.
 func AskBrokers(ctx context.Context, o Options, imported *convert.Result) Brokers {
-	return askUpstreams(ctx, o, mqttUpstreams(&imported.Config, imported.Undecided))
+	return probeUpstreams(ctx, o, mqttUpstreams(&imported.Config, imported.Undecided))
 }
 
-func askUpstreams(ctx context.Context, o Options, upstreams []brokerUpstream) Brokers {
+func probeUpstreams(ctx context.Context, o Options, upstreams []brokerUpstream) Brokers {
 	say := o.Say
 	if len(upstreams) == 0 {
 		say("no listener may be MQTT, so no endpoint is asked")
@@ -68,24 +70,24 @@ func askUpstreams(ctx context.Context, o Options, upstreams []brokerUpstream) Br
 	}
 	say("asking the endpoints of the listeners that may be MQTT, with at most one failing login for each host:")
 	var targets []target
-	var keys []string // Of the upstream of each target.
+	var keys []string // The surveyKey of each target's upstream.
 	for _, u := range upstreams {
 		if slices.Contains(keys, surveyKey(u)) {
 			continue
 		}
-		addresses := addressesToAsk(ctx, u.config)
+		addresses := addressesToProbe(ctx, u.config)
 		if len(addresses) == 0 {
 			say("  upstream %s is not asked, because neither the file nor the system's resolver gives an address for it", u.name)
 			continue
 		}
 		say("  upstream %s: %s", u.name, admin.Printable(strings.Join(addresses, ", ")))
 		for _, address := range addresses {
-			targets = append(targets, target{Address: address, Upstream: u.config, WebSocket: u.webSocket, Login: o.Login.orThatOf(u.config)})
+			targets = append(targets, target{Address: address, Upstream: u.config, WebSocket: u.webSocket, Login: o.Login.orCheckLogin(u.config)})
 			keys = append(keys, surveyKey(u))
 		}
 	}
 	found := make(Brokers)
-	for i, port := range askTargets(ctx, targets) {
+	for i, port := range probeTargets(ctx, targets) {
 		found[keys[i]] = append(found[keys[i]], port)
 		if port.Failure != "" {
 			say("%s: %s", admin.Printable(port.Address), admin.Printable(port.Failure))
@@ -99,9 +101,9 @@ func askUpstreams(ctx context.Context, o Options, upstreams []brokerUpstream) Br
 	return found
 }
 
-// addressesToAsk returns the endpoints of an upstream, and the present addresses of its DNS name. It skips SRV records, and a name with
+// addressesToProbe returns the endpoints of an upstream, and the present addresses of its DNS name. It skips SRV records, and a name with
 // its own resolver, for which the system may have other addresses.
-func addressesToAsk(ctx context.Context, u *configs.Upstream) (addresses []string) {
+func addressesToProbe(ctx context.Context, u *configs.Upstream) (addresses []string) {
 	for _, e := range u.Endpoints {
 		addresses = append(addresses, e.Address)
 	}
@@ -112,11 +114,12 @@ func addressesToAsk(ctx context.Context, u *configs.Upstream) (addresses []strin
 	return addresses
 }
 
-// leadToBrokers reports whether one of the ports is a broker, and none is another server. Those that are silent serve the same clients.
+// leadToBrokers reports whether one of the ports is a broker, and none is another server. Ports that did not respond are assumed to be
+// brokers too, because they serve the same clients.
 func leadToBrokers(ports []Port) bool { return haveBroker(ports) && !haveOther(ports) }
 
-// leadElsewhere reports whether one of the ports is another server, and none is a broker.
-func leadElsewhere(ports []Port) bool { return haveOther(ports) && !haveBroker(ports) }
+// speakOtherProtocol reports whether one of the ports is another server, and none is a broker.
+func speakOtherProtocol(ports []Port) bool { return haveOther(ports) && !haveBroker(ports) }
 
 func haveBroker(ports []Port) bool {
 	return slices.ContainsFunc(ports, func(p Port) bool { return p.IsBroker })
@@ -126,7 +129,7 @@ func haveOther(ports []Port) bool {
 	return slices.ContainsFunc(ports, func(p Port) bool { return p.IsOther })
 }
 
-// Confirm returns the undecided addresses of an import whose listeners lead only to brokers.
+// Confirm returns the first address of each undecided listener whose upstreams have all turned out to be brokers.
 func (s Brokers) Confirm(imported *convert.Result) (addresses []string) {
 	isUnconfirmed := func(name string) bool {
 		return !leadToBrokers(s[surveyKey(brokerUpstream{config: imported.Config.Upstreams[name]})])
@@ -139,11 +142,11 @@ func (s Brokers) Confirm(imported *convert.Result) (addresses []string) {
 	return addresses
 }
 
-// Refute returns the first address of each listener of an import with an upstream that does not speak the listener's kind of MQTT.
+// Refute returns the first address of each listener that was imported as mqtt or mqtt_ws, but has an upstream that speaks another protocol.
 func (s Brokers) Refute(imported *convert.Result) (addresses []string) {
 	refuted := make(map[string]bool)
 	for _, u := range mqttUpstreams(&imported.Config, nil) {
-		refuted[u.name] = leadElsewhere(s[surveyKey(u)])
+		refuted[u.name] = speakOtherProtocol(s[surveyKey(u)])
 	}
 	for _, l := range imported.Config.Listeners {
 		if slices.ContainsFunc(l.Upstreams(), func(name string) bool { return refuted[name] }) {

@@ -10,17 +10,20 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
-// cluster is the brokers of one upstream, which may turn out to be independent. It decides on the delivery check and on live moves, for all
-// commands.
+// cluster is the brokers of one upstream, which may turn out to be independent. It tests whether to recommend two features that need a
+// real cluster: the delivery check, which sends test messages between the nodes, and live moves of connected clients to another node.
 type cluster struct {
 	options Options
-	asked   bool
+	probed  bool   // The nodes were contacted.
 	nodes   []Port // One port of each node that responds.
 	size    int    // The number of known nodes, including those that do not respond.
 
-	discovered           bool   // Nodes may appear that are not known yet.
-	keepsClientsTogether bool   // The upstream balances as it must for independent brokers.
-	topic                string // That of the present delivery check, or "".
+	discovered bool   // Nodes may appear that are not known yet.
+	topic      string // The topic of the upstream's existing delivery check, or "".
+
+	// The upstream has hash_strict or balance: first, as independent brokers need. An import sets these keys if "the original", the nginx or
+	// HAProxy configuration, keeps clients on one broker.
+	keepsClientsTogether bool
 }
 
 func (c cluster) say(format string, args ...any) { c.options.Say(format, args...) }
@@ -29,16 +32,16 @@ func (c cluster) isSingleNode() bool { return c.size == 1 && !c.discovered }
 
 func (c cluster) hasCheck() bool { return c.topic != "" }
 
-// settings returns the keys that work, and says how to get the others.
+// settings returns the recommended settings that work with these brokers, and prints how to get the others.
 func (c cluster) settings(ctx context.Context) Settings {
 	if i := slices.IndexFunc(c.nodes, func(n Port) bool { return n.NeedsLogin }); i >= 0 && !c.options.Login.IsAnonymous() {
 		c.sayRefusedLogin(c.nodes[i])
 	}
 	check, trial := c.deliveryCheck(ctx)
-	s := Settings{Delivery: check, OneCluster: trial.works(), retry: c.retryAfter(trial, check)}
+	s := Settings{Delivery: check, OneCluster: trial.works(), retryLogin: c.loginForRetry(trial, check)}
 	s.FastFailover = c.options.FastFailover && c.suitsFastFailover(check)
 	s.Delivery.CloseOnSplit = s.FastFailover
-	if c.options.LiveMoves && !trial.apart && c.suitsLiveMoves(ctx) {
+	if c.options.LiveMoves && !trial.notOneCluster && c.suitsLiveMoves(ctx) {
 		c.addLiveMoves(ctx, &s)
 	}
 	return s
@@ -52,11 +55,12 @@ func (c cluster) sayRefusedLogin(at Port) {
 	}
 }
 
-// deliveryCheck returns a check that is on only if it was seen to work, or has a login and cannot be tried. An anonymous one might fail
-// logins for ever.
+// deliveryCheck returns the check to write, either enabled or commented out, and the result of trying it. The check is enabled if the
+// trial succeeds. If the nodes were not probed, enabling it requires a login or an existing check, because a new anonymous check might
+// fail to log in for ever.
 func (c cluster) deliveryCheck(ctx context.Context) (starter.DeliveryCheck, deliveryTrial) {
 	login := c.options.Login
-	check := login.suggestedCheck()
+	check := login.commentedOutCheck()
 	switch {
 	case c.isSingleNode():
 	case c.size > starter.MaxCheckedNodes:
@@ -65,7 +69,7 @@ func (c cluster) deliveryCheck(ctx context.Context) (starter.DeliveryCheck, deli
 		trial := tryDelivery(ctx, c.say, c.nodes, c.topics())
 		trial.tried = true
 		return c.checkAfter(trial), trial
-	case c.asked:
+	case c.probed:
 		c.say("the delivery check cannot be tried with one node; if the upstream is a cluster, remove the # before delivery")
 	case c.keepsClientsTogether:
 		c.say("the delivery check was not tried, and the brokers may be independent; if they are a cluster, remove the # before delivery")
@@ -73,12 +77,12 @@ func (c cluster) deliveryCheck(ctx context.Context) (starter.DeliveryCheck, deli
 		c.say("the delivery check was not tried, and has no login; if EMQX needs none, write delivery: {} under health")
 		check = c.suggestLogin()
 	default:
-		check = login.check(c.topic)
+		check = login.enabledCheck(c.topic)
 	}
 	return check, deliveryTrial{}
 }
 
-// topics returns the topics to try. With hooks, the first is the one that EMQX does not pass to them.
+// topics returns the topics to try. With hooks, it prefers a $SYS topic, whose messages EMQX does not pass to hook servers.
 func (c cluster) topics() []string {
 	topic := cmp.Or(c.topic, configs.DeliveryTopic)
 	if c.options.Hooks && topic == configs.DeliveryTopic {
@@ -87,7 +91,7 @@ func (c cluster) topics() []string {
 	return []string{topic}
 }
 
-// checkAfter returns a check that is on only if all responding nodes have passed it, because it would keep clients away from the others.
+// checkAfter turns the check on only if all responding nodes have passed the trial, because a node that fails the check gets no clients.
 func (c cluster) checkAfter(trial deliveryTrial) starter.DeliveryCheck {
 	login := c.options.Login
 	switch {
@@ -96,28 +100,30 @@ func (c cluster) checkAfter(trial deliveryTrial) starter.DeliveryCheck {
 			c.say("  A message.publish hook gets these messages. To prevent that, let EMQX's ACL allow the check")
 			c.say("  %[1]s/#, and set topic: %[1]s under delivery.", starter.HookSafeTopic)
 		}
-		return login.check(trial.topic)
-	case trial.apart:
+		return login.enabledCheck(trial.topic)
+	case trial.notOneCluster:
 		c.say("the brokers do not form one cluster, so they get neither the delivery check nor live moves")
 		c.say("  If they should, check `emqx ctl cluster status`. If they are not one cluster, set shared_sessions: false.")
 	case login.IsAnonymous():
 		return c.suggestLogin()
-	default:
+	default: // The check stays commented out.
 		c.say("  No check uses this login. Correct the login or EMQX's ACL.")
 	}
-	return login.suggestedCheck()
+	return login.commentedOutCheck()
 }
 
+// suggestLogin tells the operator to create a login for the delivery check, so that mqedge can avoid a node that has left its cluster.
 func (c cluster) suggestLogin() starter.DeliveryCheck {
 	user, file := suggestedLogin.Username, suggestedLogin.PasswordFile
 	c.say("  To avoid a node outside its cluster, create a user %s in EMQX, and put its password into the file %s.", user, file)
-	return suggestedLogin.suggestedCheck()
+	return suggestedLogin.commentedOutCheck()
 }
 
-// retryAfter returns the login for another survey, if the operator was told to correct something first. Otherwise it returns nil.
-func (c cluster) retryAfter(trial deliveryTrial, check starter.DeliveryCheck) *Login {
+// loginForRetry returns the login with which to probe the brokers again, or nil if the operator has nothing to correct.
+func (c cluster) loginForRetry(trial deliveryTrial, check starter.DeliveryCheck) *Login {
+	wasToldToCreateLogin := c.options.Login.IsAnonymous() && check.Username == suggestedLogin.Username
 	switch {
-	case c.options.Login.IsAnonymous() && check.Username == suggestedLogin.Username:
+	case wasToldToCreateLogin:
 		return &suggestedLogin
 	case trial.tried && !trial.works():
 		return &c.options.Login
@@ -125,7 +131,8 @@ func (c cluster) retryAfter(trial deliveryTrial, check starter.DeliveryCheck) *L
 	return nil
 }
 
-// suitsFastFailover reports whether the upstream will have a delivery check. One that it already has counts unless it was tried in vain.
+// suitsFastFailover reports whether the upstream will have the delivery check that fast failover needs. An existing check counts unless it
+// has failed its trial.
 func (c cluster) suitsFastFailover(check starter.DeliveryCheck) bool {
 	hasUntriedCheck := c.hasCheck() && len(c.nodes) < 2
 	if !check.On && !hasUntriedCheck {
@@ -137,11 +144,11 @@ func (c cluster) suitsFastFailover(check starter.DeliveryCheck) bool {
 	return true
 }
 
-// suitsLiveMoves tests whether the nodes share their sessions. If that cannot be tested, the flag counts as the operator's word for it,
-// unless the upstream keeps clients on one broker.
+// suitsLiveMoves tests whether the nodes share their sessions. If that cannot be tested, it assumes so, because the operator has passed
+// --live-moves, unless the upstream keeps clients on one broker.
 func (c cluster) suitsLiveMoves(ctx context.Context) bool {
 	if len(c.nodes) > 1 && !AllNeedLogin(c.nodes) {
-		shared, err := askSessions(ctx, c.nodes)
+		shared, err := testSharedSessions(ctx, c.nodes)
 		switch {
 		case shared:
 			return true
@@ -156,7 +163,7 @@ func (c cluster) suitsLiveMoves(ctx context.Context) bool {
 		c.say("  If they are a cluster, remove the # before move and live_move.")
 		return false
 	}
-	if c.asked && !c.isSingleNode() {
+	if c.probed && !c.isSingleNode() {
 		c.say("%s; if they are no cluster, remove move and live_move", untested)
 	}
 	return true

@@ -50,11 +50,12 @@ func askNames(ctx context.Context, ports []Port) (names map[string]string, err e
 	return names, err
 }
 
-// nodeAsSeenBy logs in at the port, and returns the node that is named in the event which a subscriber at another port, or the same, gets.
-func (n *Port) nodeAsSeenBy(ctx context.Context, observer Port) (string, error) {
+// nodeAsSeenBy subscribes to EMQX's "connected" event at observer, logs in at p, and returns the node name from the event's topic.
+// observer may be p itself.
+func (p *Port) nodeAsSeenBy(ctx context.Context, observer Port) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
 	defer cancel()
-	visit, watch := n.login(), observer.login()
+	visit, watch := p.newLogin(), observer.newLogin()
 	eventSuffix := "/clients/" + visit.ClientID + "/connected"
 	watch.Topics = []string{eventPrefix + "+" + eventSuffix}
 	watcher, err := watch.Open(ctx, observer.Address)
@@ -63,7 +64,7 @@ func (n *Port) nodeAsSeenBy(ctx context.Context, observer Port) (string, error) 
 	}
 	defer watcher.Close()
 	defer context.AfterFunc(ctx, watcher.Interrupt)()
-	visitor, err := visit.Open(ctx, n.Address)
+	visitor, err := visit.Open(ctx, p.Address)
 	if err != nil {
 		return "", err
 	}

@@ -13,7 +13,7 @@ import (
 // suggestedLogin is the login that comments and ACL rules show if the operator has given none.
 var suggestedLogin = Login{Username: "mqedge", PasswordFile: "mqedge.password"}
 
-// Login is the user as which the brokers are asked, and which the delivery check gets. The zero value is anonymous.
+// Login has the credentials for probing the brokers. The delivery check gets them too. The zero value is anonymous.
 type Login struct {
 	Username     string
 	PasswordFile string // The path that the configuration gets. It is "" for the login of an existing check.
@@ -47,36 +47,35 @@ func (l Login) Flags() []string {
 	return []string{"--username", l.Username, "--password-file", l.PasswordFile}
 }
 
-// orThatOf returns the login, or else that of the upstream's delivery check.
-func (l Login) orThatOf(u *configs.Upstream) Login {
+// orCheckLogin returns l, or the login of the upstream's delivery check if l is anonymous.
+func (l Login) orCheckLogin(u *configs.Upstream) Login {
 	if check := u.Health.Delivery; l.IsAnonymous() && check != nil {
 		return Login{Username: check.Username, password: check.Password}
 	}
 	return l
 }
 
-// check returns a delivery check with this login that is on.
-func (l Login) check(topic string) starter.DeliveryCheck {
+func (l Login) enabledCheck(topic string) starter.DeliveryCheck {
 	if topic == configs.DeliveryTopic {
 		topic = ""
 	}
 	return starter.DeliveryCheck{On: true, Username: l.Username, PasswordFile: l.PasswordFile, Topic: topic}
 }
 
-// suggestedCheck returns a delivery check with this login that is a comment.
-func (l Login) suggestedCheck() starter.DeliveryCheck {
+func (l Login) commentedOutCheck() starter.DeliveryCheck {
 	return starter.DeliveryCheck{Username: l.Username, PasswordFile: l.PasswordFile}
 }
 
-// sayRules prints the ACL rules that the checks need. Those for a user also allow all trials, and the topic for hooks, which may come later.
-// They must suit every version: EMQX 4 crashes on {username, ...} and on the action all.
+// sayRules prints the ACL rules that the delivery checks need. A user's rules also cover this package's probes, and
+// [starter.HookSafeTopic] in case hooks are added later. They must suit every version: EMQX 4 crashes on {username, ...} and on the action
+// all.
 func sayRules(say SayFunc, given Login, all []Settings) {
 	users := []string{given.Username}
-	usesDefaultRule := false
+	needsAnonymousRules := false
 	for _, s := range all {
 		users = append(users, s.Delivery.Username)
 		if s.Delivery.Username == "" && s.Delivery.Topic == starter.HookSafeTopic {
-			usesDefaultRule = true
+			needsAnonymousRules = true
 		}
 	}
 	users = slices.DeleteFunc(users, func(user string) bool { return user == "" })
@@ -87,7 +86,7 @@ func sayRules(say SayFunc, given Login, all []Settings) {
 		say(`  {allow, {user, %q}, subscribe, ["%s/#", "%s/#", "%s+/clients/+/connected"]}.`,
 			user, configs.DeliveryTopic, starter.HookSafeTopic, eventPrefix)
 	}
-	if usesDefaultRule {
+	if needsAnonymousRules {
 		say("From 6.3 on, EMQX's default ACL refuses the topic of the delivery check, and such a node gets no clients.")
 		say("Put these rules, with the edge's address, at the top of acl.conf:")
 		say(`  {allow, {ipaddr, "127.0.0.1"}, publish, ["%s/#"]}.`, starter.HookSafeTopic)

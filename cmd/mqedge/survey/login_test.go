@@ -16,7 +16,7 @@ func TestACLRulesHaveTheFormThatEveryEMQXAccepts(t *testing.T) {
 			rules = append(rules, line)
 		}
 	}
-	sayRules(say, suggestedLogin, []Settings{{Delivery: Login{}.check(starter.HookSafeTopic)}})
+	sayRules(say, suggestedLogin, []Settings{{Delivery: Login{}.enabledCheck(starter.HookSafeTopic)}})
 	want := []string{
 		`{allow, {user, "mqedge"}, publish, ["mqedge/delivery/#", "$SYS/mqedge/#"]}.`,
 		`{allow, {user, "mqedge"}, subscribe, ["mqedge/delivery/#", "$SYS/mqedge/#", "$SYS/brokers/+/clients/+/connected"]}.`,

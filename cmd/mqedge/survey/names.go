@@ -12,17 +12,18 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
-// NameWithoutAsking writes the node names that follow from a configuration and the operator's groups. It does not even use the DNS.
+// NameWithoutAsking writes node names into c's endpoints. It derives them from c and --node-ports, and contacts neither EMQX nor the DNS.
 func NameWithoutAsking(o Options, c *configs.Config) {
 	all := make(map[string]Settings)
-	addNames(o.Say, nameOffline(o, c), nil, all)
+	addNames(o.Say, planNodesOffline(o, c), nil, all)
 	for name, settings := range all {
 		settings.applyTo(name, c.Upstreams[name], nil)
 	}
 }
 
-// nameOffline takes the endpoints of all MQTT listeners for brokers.
-func nameOffline(o Options, c *configs.Config) *nodenames.Plan {
+// planNodesOffline groups the endpoints into named nodes, and prints them. It assumes that each upstream of an MQTT listener leads to
+// brokers.
+func planNodesOffline(o Options, c *configs.Config) *nodenames.Plan {
 	evidence := nodenames.Evidence{Groups: o.NodePorts}
 	for _, u := range mqttUpstreams(c, nil) {
 		evidence.Brokers = append(evidence.Brokers, u.name)
@@ -32,10 +33,11 @@ func nameOffline(o Options, c *configs.Config) *nodenames.Plan {
 	return plan
 }
 
-// nameNodes asks EMQX and the DNS, and sets the node of each port that is an endpoint in the file. It does not change the file.
-func nameNodes(ctx context.Context, o Options, c *configs.Config, upstreams []brokerUpstream) *nodenames.Plan {
+// planNodes is planNodesOffline if o.Offline is set. Otherwise it asks EMQX and the DNS, takes only the given upstreams for brokers, and
+// sets [Port.Node] for their configured endpoints. It does not change c.
+func planNodes(ctx context.Context, o Options, c *configs.Config, upstreams []brokerUpstream) *nodenames.Plan {
 	if o.Offline {
-		return nameOffline(o, c)
+		return planNodesOffline(o, c)
 	}
 	reported, err := askNames(ctx, responding(distinctPorts(upstreams)))
 	if err != nil {
@@ -48,7 +50,7 @@ func nameNodes(ctx context.Context, o Options, c *configs.Config, upstreams []br
 	plan := nodenames.New(c, evidence)
 	reportNodes(o.Say, plan)
 	for _, u := range upstreams {
-		for i := range u.config.Endpoints {
+		for i := range u.config.Endpoints { // u.ports begins with the configured endpoints, in order.
 			u.ports[i].Node = plan.Node(u.ports[i].Address)
 		}
 	}
@@ -96,23 +98,24 @@ func reportNodes(say SayFunc, plan *nodenames.Plan) {
 	}
 }
 
-// addNames adds the nodes to the settings of each upstream. One that is not for MQTT, as for TLS passthrough, gets no other settings.
-func addNames(say SayFunc, plan *nodenames.Plan, asked []brokerUpstream, all map[string]Settings) {
-	var clusters [][]string
-	for _, u := range asked {
+// addNames adds the node names to each upstream's settings in all. An upstream that has no settings yet, such as one for TLS passthrough,
+// gets only the names.
+func addNames(say SayFunc, plan *nodenames.Plan, probed []brokerUpstream, all map[string]Settings) {
+	var clusters [][]string // Each confirmed cluster's addresses. There, new names may safely change the hash.
+	for _, u := range probed {
 		if all[u.name].OneCluster {
 			clusters = append(clusters, addressesOf(responding(u.ports)))
 		}
 	}
-	nodes, skipped := plan.Endpoints(clusters)
-	for name := range nodes {
-		settings, hasOthers := all[name]
-		settings.Nodes, settings.OnlyNodes = nodes[name], !hasOthers
-		settings.EMQXNames = make(map[string]string)
-		for address := range nodes[name] {
+	namesByUpstream, skipped := plan.Endpoints(clusters)
+	for upstream, nameByAddress := range namesByUpstream {
+		settings, hasOtherSettings := all[upstream]
+		settings.Nodes, settings.OnlyNodes = nameByAddress, !hasOtherSettings
+		settings.EMQXNames = make(map[string]string) // Nodes has the names for the file, which may differ.
+		for address := range nameByAddress {
 			settings.EMQXNames[address] = plan.Reported(address)
 		}
-		all[name] = settings
+		all[upstream] = settings
 	}
 	for _, name := range skipped {
 		say("upstream %s gets no node names, because they would change which broker its hash chooses", name)

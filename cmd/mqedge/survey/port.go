@@ -16,15 +16,15 @@ import (
 )
 
 const (
-	// takeoverTimeout allows for the four logins with which [Port.needsGrace] tests a node.
+	// takeoverTimeout limits one test of a node's sessions. It allows for two takeovers, of two logins each.
 	takeoverTimeout = 4 * AskTimeout
-	// handoverExpiry is the lifetime in seconds of the session that [askSessions] hands from one node to another.
-	handoverExpiry = 5
-	// handoverTries allows for a node that learns of a new session a moment late.
-	handoverTries = 3
+	// takeoverExpiry is the expiry in seconds of the test session in [testSharedSessions].
+	takeoverExpiry = 5
+	// takeoverTries allows for a node that learns of a new session a moment late.
+	takeoverTries = 3
 )
 
-// target is an endpoint to ask.
+// target is an endpoint to probe.
 type target struct {
 	Address   string
 	Upstream  *configs.Upstream // It says how the endpoint is reached. With nil, the survey finds out whether it needs a PROXY header.
@@ -32,34 +32,36 @@ type target struct {
 	Login     Login
 }
 
-// Port is what a node has shown at one of its ports, before an edge uses it.
+// Port is the result of probing one port of a node.
 type Port struct {
 	Address      string
 	Failure      string // Why it does not respond as an MQTT broker, or "".
-	IsBroker     bool   // It has responded in MQTT. Without a Failure, false means that its host allowed no further question.
+	IsBroker     bool   // It has responded in MQTT. False without a Failure means that the probe was skipped: see [probeTargets].
 	IsOther      bool   // It has responded in another protocol.
 	ExpectsProxy bool
-	NeedsLogin   bool   // It is not known to accept the login of the survey, which may be anonymous.
+	NeedsLogin   bool   // It may need other credentials: the survey's login, which may be anonymous, has failed or was skipped.
 	LoginFailure string // Why NeedsLogin is set.
 	Node         string // The name of its node, or "" if that is not known.
 
-	access         probe.Login // Without a client id.
+	loginTemplate  probe.Login // The credentials and how to connect. [Port.newLogin] adds a client id.
 	lacksWebSocket bool        // It was expected to have MQTT over WebSocket, which has failed.
 }
 
-// AskNodes asks each node whether it expects the PROXY protocol. It is [askTargets] for nodes without a configuration.
+// AskNodes is [probeTargets] for nodes without a configuration. It also finds out whether each expects the PROXY protocol.
 func AskNodes(ctx context.Context, addresses []string, login Login) []Port {
 	var targets []target
 	for _, address := range addresses {
 		targets = append(targets, target{Address: address, Login: login})
 	}
-	return askTargets(ctx, targets)
+	return probeTargets(ctx, targets)
 }
 
-// askTargets asks each target whether it is a broker, and whether it accepts its login. This call and all later questions to its results
-// together make at most one failing login at each host with each login. The first question is anonymous, so that other servers do not get
-// the password. EMQX does not count it as a login.
-func askTargets(ctx context.Context, targets []target) []Port {
+// probeTargets finds out whether each target is a broker, and whether it accepts the target's credentials. The first probe is anonymous, so
+// that other servers do not get the password. EMQX does not count it as a login.
+//
+// A broker or fail2ban may ban our address after a few failed logins. So each set of credentials has a [probe.Gate], which skips further
+// logins at a host once one has failed there. Later probes of the returned ports use the same gates.
+func probeTargets(ctx context.Context, targets []target) []Port {
 	anonymous := new(probe.Gate)
 	gates := map[Login]*probe.Gate{{}: anonymous}
 	all := make([]Port, len(targets))
@@ -67,18 +69,19 @@ func askTargets(ctx context.Context, targets []target) []Port {
 		if gates[t.Login] == nil {
 			gates[t.Login] = new(probe.Gate)
 		}
-		access := probe.Login{Username: t.Login.Username, Password: t.Login.password, Gate: gates[t.Login], WebSocket: t.WebSocket}
-		all[i] = Port{Address: t.Address, access: access}
+		template := probe.Login{Username: t.Login.Username, Password: t.Login.password, Gate: gates[t.Login], WebSocket: t.WebSocket}
+		all[i] = Port{Address: t.Address, loginTemplate: template}
 	}
-	// The logins come last, because a host gets no further CONNECT once one of them has failed.
-	askEach(ctx, all, AskTimeout, func(ctx context.Context, i int) { all[i].identify(ctx, targets[i].Upstream, anonymous) })
+	// Identify all ports first. After a refused anonymous login, the gate would skip that probe at the host's other ports.
+	probeEach(ctx, all, AskTimeout, func(ctx context.Context, i int) { all[i].identify(ctx, targets[i].Upstream, anonymous) })
+	// Passwords are tried at one port at a time, and anonymous logins at all hosts at once.
 	tryPasswords(ctx, targets, all)
-	askEach(ctx, all, AskTimeout, func(ctx context.Context, i int) {
+	probeEach(ctx, all, AskTimeout, func(ctx context.Context, i int) {
 		if targets[i].Login.IsAnonymous() {
 			all[i].tryLogin(ctx)
 		}
 	})
-	askEach(ctx, all, AskTimeout, func(ctx context.Context, i int) { all[i].explainMissingWebSocket(ctx, anonymous) })
+	probeEach(ctx, all, AskTimeout, func(ctx context.Context, i int) { all[i].explainMissingWebSocket(ctx, anonymous) })
 	return all
 }
 
@@ -104,18 +107,19 @@ func tryPasswords(ctx context.Context, targets []target, ports []Port) {
 	}
 }
 
-// askEach calls ask with the index of each node. The ports of a host take turns, so that none spends its time waiting at the gate.
-func askEach(ctx context.Context, nodes []Port, timeout time.Duration, ask func(ctx context.Context, i int)) {
+// probeEach calls run with the index of each port. Hosts are probed concurrently, but the ports of a host one after the other, so that none
+// uses up its timeout while it waits for the host's [probe.Gate].
+func probeEach(ctx context.Context, ports []Port, timeout time.Duration, run func(ctx context.Context, i int)) {
 	byHost := make(map[string][]int)
-	for i, n := range nodes {
-		byHost[n.host()] = append(byHost[n.host()], i)
+	for i, p := range ports {
+		byHost[p.host()] = append(byHost[p.host()], i)
 	}
 	var hosts sync.WaitGroup
 	for _, indices := range byHost {
 		hosts.Go(func() {
 			for _, i := range indices {
 				ctx, cancel := context.WithTimeout(ctx, timeout)
-				ask(ctx, i)
+				run(ctx, i)
 				cancel()
 			}
 		})
@@ -123,87 +127,90 @@ func askEach(ctx context.Context, nodes []Port, timeout time.Duration, ask func(
 	hosts.Wait()
 }
 
-func (n *Port) host() string {
-	host, _, _ := net.SplitHostPort(n.Address)
+func (p *Port) host() string {
+	host, _, _ := net.SplitHostPort(p.Address)
 	return host
 }
 
-// login returns a login with a new client id.
-func (n *Port) login() probe.Login {
-	login := n.access
+// newLogin returns a login with a new client id.
+func (p *Port) newLogin() probe.Login {
+	login := p.loginTemplate
 	login.ClientID = NewClientID()
 	return login
 }
 
-// identify finds out how the node is reached, and whether it is a broker. Behind a WebSocket, only the login shows the latter.
-func (n *Port) identify(ctx context.Context, configured *configs.Upstream, anonymous *probe.Gate) {
-	dialer, err := dial.Dialer{Proxy: 2}, error(nil)
+// identify finds out how the port is reached, and whether it is a broker. For a WebSocket port, only tryLogin shows the latter.
+// Without a configured upstream, it tries with a PROXY header, and drops the header if the port responds only without it.
+func (p *Port) identify(ctx context.Context, configured *configs.Upstream, anonymous *probe.Gate) {
+	const proxyProtocolV2 = 2
+	dialer, err := dial.Dialer{Proxy: proxyProtocolV2}, error(nil)
 	if configured != nil {
 		dialer, err = NewDialer("", configured)
 	}
 	identity := probe.Unidentified
-	if err == nil && !n.access.WebSocket {
-		identity, err = probe.MQTT{Dialer: dialer, Gate: anonymous}.Identify(ctx, n.Address)
+	if err == nil && !p.loginTemplate.WebSocket {
+		identity, err = probe.MQTT{Dialer: dialer, Gate: anonymous}.Identify(ctx, p.Address)
 	}
 	if _, mismatch := errors.AsType[*probe.ProxyMismatch](err); mismatch && configured == nil {
 		dialer, err = dial.Dialer{}, nil
 	}
-	n.IsOther = identity == probe.OtherServer
+	p.IsOther = identity == probe.OtherServer
 	if err != nil {
-		n.Failure = Cause(err)
+		p.Failure = Cause(err)
 		return
 	}
-	n.IsBroker = identity == probe.Broker
-	n.ExpectsProxy = dialer.Proxy != 0
-	n.access.Dialer = dialer
+	p.IsBroker = identity == probe.Broker
+	p.ExpectsProxy = dialer.Proxy != 0
+	p.loginTemplate.Dialer = dialer
 }
 
-func (n *Port) tryLogin(ctx context.Context) {
-	if n.Failure != "" {
+func (p *Port) tryLogin(ctx context.Context) {
+	if p.Failure != "" {
 		return
 	}
-	client, err := n.login().Open(ctx, n.Address)
+	client, err := p.newLogin().Open(ctx, p.Address)
 	if err == nil {
 		client.Close()
-		n.IsBroker = true
+		p.IsBroker = true
 		return
 	}
-	if n.access.WebSocket {
-		// A broker has agreed to the subprotocol mqtt before the gate can hold the login back.
-		n.IsBroker = errors.Is(err, probe.ErrRefused) || errors.Is(err, probe.ErrSpared)
-		if !n.IsBroker {
-			n.Failure = Cause(err)
-			n.lacksWebSocket = !dial.IsTimeout(err) // A slow login says nothing about the protocol.
+	if p.loginTemplate.WebSocket {
+		// A refused login and a skipped one (ErrSpared) both come after the server has agreed to the WebSocket subprotocol mqtt.
+		p.IsBroker = errors.Is(err, probe.ErrRefused) || errors.Is(err, probe.ErrSpared)
+		if !p.IsBroker {
+			p.Failure = Cause(err)
+			p.lacksWebSocket = !dial.IsTimeout(err) // A slow login says nothing about the protocol.
 			return
 		}
 	}
-	n.NeedsLogin, n.LoginFailure = true, err.Error()
+	p.NeedsLogin, p.LoginFailure = true, err.Error()
 }
 
-// explainMissingWebSocket finds out whether such a port responds in another way, as with TLS, plain MQTT or only HTTP.
-func (n *Port) explainMissingWebSocket(ctx context.Context, anonymous *probe.Gate) {
-	if n.lacksWebSocket {
-		identity, _ := probe.MQTT{Dialer: n.access.Dialer, Gate: anonymous}.Identify(ctx, n.Address)
-		n.IsOther = identity != probe.Unidentified
+// explainMissingWebSocket sets IsOther if MQTT over WebSocket has failed at a port that responds otherwise, as in TLS, plain MQTT or HTTP.
+func (p *Port) explainMissingWebSocket(ctx context.Context, anonymous *probe.Gate) {
+	if p.lacksWebSocket {
+		identity, _ := probe.MQTT{Dialer: p.loginTemplate.Dialer, Gate: anonymous}.Identify(ctx, p.Address)
+		p.IsOther = identity != probe.Unidentified
 	}
 }
 
-// askDelivery runs the delivery check once. The nodes must be of one survey, and be reached in the same way.
-func askDelivery(ctx context.Context, nodes []Port, topic string) *delivery.Result {
+// runDeliveryCheck runs the delivery check once. The nodes must come from one call of [probeTargets], and be reached in the same way.
+func runDeliveryCheck(ctx context.Context, nodes []Port, topic string) *delivery.Result {
 	ctx, cancel := context.WithTimeout(ctx, DeliveryTimeout)
 	defer cancel()
 	var endpoints []balancer.Endpoint
 	for _, n := range nodes {
 		endpoints = append(endpoints, balancer.Endpoint{Addr: n.Address, Node: n.Node})
 	}
-	access := nodes[0].access
-	account := delivery.Account{Username: access.Username, Password: access.Password, Topic: topic, WebSocket: access.WebSocket}
-	return CheckOnce(ctx, "emqx", endpoints, delivery.Config{Account: account, Dialer: access.Dialer, Gate: access.Gate})
+	login := nodes[0].loginTemplate
+	account := delivery.Account{Username: login.Username, Password: login.Password, Topic: topic, WebSocket: login.WebSocket}
+	return CheckOnce(ctx, "emqx", endpoints, delivery.Config{Account: account, Dialer: login.Dialer, Gate: login.Gate})
 }
 
-// askSessions reports whether each node takes over a session of the first one. Bridged brokers deliver each other's messages, but do not
-// do that. One such node decides. Otherwise the error says why a node could not be tested. The nodes are as for [askDelivery].
-func askSessions(ctx context.Context, nodes []Port) (shared bool, err error) {
+// testSharedSessions reports whether each node takes over a session from the first one. That tells a cluster from bridged brokers, which
+// also deliver each other's messages. If any node does not take the session over, the result is false without an error. Otherwise an error
+// says why a node could not be tested. The nodes are as for [runDeliveryCheck].
+func testSharedSessions(ctx context.Context, nodes []Port) (shared bool, err error) {
 	for _, n := range nodes[1:] {
 		takes, failure := n.takesOverFrom(ctx, nodes[0].Address)
 		if failure == nil && !takes {
@@ -214,11 +221,11 @@ func askSessions(ctx context.Context, nodes []Port) (shared bool, err error) {
 	return err == nil, err
 }
 
-func (n *Port) takesOverFrom(ctx context.Context, address string) (bool, error) {
+func (p *Port) takesOverFrom(ctx context.Context, address string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, takeoverTimeout)
 	defer cancel()
-	for range handoverTries {
-		if survives, err := n.login().SurvivesTakeover(ctx, address, n.Address, handoverExpiry); survives || err != nil {
+	for range takeoverTries {
+		if survives, err := p.newLogin().SurvivesTakeover(ctx, address, p.Address, takeoverExpiry); survives || err != nil {
 			return survives, err
 		}
 	}

@@ -9,28 +9,31 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// Settings are the recommended keys of an upstream.
+// Settings are the configuration keys that the survey recommends for an upstream.
 type Settings struct {
-	ActiveCheck string // The type of health.active; "" if the upstream has a check. It never has a login.
+	ActiveCheck string // The type of health.active to add, without a login; "" if the upstream already has a check.
 
-	// Delivery has a user name but no password file if the login is that of the upstream's present check.
+	// Delivery is health.delivery. Its PasswordFile is "" if the login comes from the upstream's existing check.
 	Delivery starter.DeliveryCheck
 
-	FastFailover bool // Both health.on_down and health.delivery.on_split are to be close.
+	FastFailover bool // Set both health.on_down and health.delivery.on_split to "close".
 
-	LiveMove        *configs.LiveMove // It comes with move: live, and is nil without live moves.
+	LiveMove        *configs.LiveMove // If it is not nil, the upstream also gets move: live.
 	LiveMoveComment string
-	DurableSessions bool // Every key of live_move would delay wills by minutes, so LiveMove is empty.
+	// DurableSessions means that the nodes behave as EMQX 5 with durable sessions, where any will delay can last minutes. The options
+	// under live_move add a will delay, so the upstream gets move: live without them: LiveMove is empty, but not nil.
+	DurableSessions bool
 
-	Nodes      map[string]string // The node of each address whose node is known, and may be written.
-	OnlyNodes  bool              // The upstream has ports of these nodes, but none was seen to speak MQTT, so nothing else is recommended.
+	Nodes      map[string]string // The node names to write into the file, by endpoint address.
+	OnlyNodes  bool              // Only Nodes is recommended, because no endpoint was seen to speak MQTT.
 	EMQXNames  map[string]string // What EMQX calls the nodes at these addresses. The file may have other names for them.
 	OneCluster bool              // The brokers were seen to deliver each other's messages.
 
-	retry *Login // The login for another survey, once the operator has removed what prevents the delivery check; or nil.
+	retryLogin *Login // The login for [Options.AdviseRetry], or nil if the operator has nothing to correct.
 }
 
-// DeliveryComment returns the comment for health.delivery.
+// DeliveryComment returns the YAML comment for health.delivery. If the check is commented out, the text also covers the other suggested
+// keys around it, and "this one" means delivery.
 func (s Settings) DeliveryComment() string {
 	if !s.Delivery.On {
 		return "These keys are recommended if the brokers are a cluster, this one for up to 30 nodes."
@@ -46,20 +49,20 @@ func (s Settings) MoveComment() string {
 	return "devices stay connected while their node is drained"
 }
 
-// translates reports whether the settings have live_move.translate.
-func (s Settings) translates() bool { return s.LiveMove != nil && s.LiveMove.Translate }
+// translatesMQTT3 reports whether the settings have live_move.translate, with which EMQX sees MQTT 3 devices as MQTT 5 clients.
+func (s Settings) translatesMQTT3() bool { return s.LiveMove != nil && s.LiveMove.Translate }
 
-// applyTo adds all but the delivery check to an imported upstream. The comments are by path, as for [configs.Config.Short].
+// applyTo adds the active check, live moves and node names to an imported upstream. comments is by path, as for [configs.Config.Short].
 func (s Settings) applyTo(name string, u *configs.Upstream, comments map[string]string) {
 	u.Health.Active.Type = cmp.Or(s.ActiveCheck, u.Health.Active.Type)
 	if s.LiveMove != nil {
 		u.Move, u.LiveMove = "live", *s.LiveMove
 		comments["upstreams."+name+".move"] = s.MoveComment()
 	}
-	if s.translates() {
+	if s.translatesMQTT3() {
 		comments["upstreams."+name+".live_move"] = convert.TranslateComment + "; " + s.LiveMoveComment
 	}
-	// Upstreams that come from one block of the original share their list.
+	// Upstreams that were imported from the same nginx or HAProxy block share this slice.
 	u.Endpoints = slices.Clone(u.Endpoints)
 	for i, e := range u.Endpoints {
 		u.Endpoints[i].Node = cmp.Or(s.Nodes[e.Address], e.Node)

@@ -8,28 +8,30 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
-// CompleteSetup changes the setup of a new file to what works with its nodes, which have these addresses. The ports are from [AskNodes], and
-// must all respond. There are none if the nodes were not asked.
+// CompleteSetup adjusts s, the options from which `mqedge init` generates a configuration, to what works with the nodes at addresses.
+// ports has the results of [AskNodes], and is empty if the nodes were not probed. No port may have a Failure.
 func CompleteSetup(ctx context.Context, o Options, s *starter.Setup, addresses []string, ports []Port) {
-	c := cluster{options: o, size: len(addresses), discovered: s.DNS || s.Discovers()}
+	usesAgentsOrDocker := s.Discovers()
+	c := cluster{options: o, size: len(addresses), discovered: s.DNS || usesAgentsOrDocker}
 	if len(ports) > 0 {
 		if !o.Login.IsAnonymous() && !s.DNS {
-			s.EMQXNames = nameByEMQX(ctx, o.Say, ports)
+			s.EMQXNames = fetchNodeNames(ctx, o.Say, ports)
 		}
 		c.nodes = onePerNode(ports)
-		c.size, c.asked = len(c.nodes), true
+		c.size, c.probed = len(c.nodes), true
 	}
 	settings := c.settings(ctx)
 	s.Delivery = settings.Delivery
 	s.FastFailover = settings.FastFailover
 	s.LiveMoves = settings.LiveMove != nil
 	s.DurableSessions = settings.DurableSessions
-	s.NeedsGrace = settings.translates() && settings.LiveMove.Grace != configs.Off
+	hasLiveMoveOptions := settings.translatesMQTT3() // The survey sets translate whenever it writes live_move.
+	s.NeedsGrace = hasLiveMoveOptions && settings.LiveMove.Grace != configs.Off
 	sayNextSteps(o, []Settings{settings})
 }
 
-// nameByEMQX sets the node of each port for which EMQX tells it, and returns these names by address.
-func nameByEMQX(ctx context.Context, say SayFunc, ports []Port) map[string]string {
+// fetchNodeNames asks EMQX for the name of each port's node. It stores the names that it gets in [Port.Node], and returns them by address.
+func fetchNodeNames(ctx context.Context, say SayFunc, ports []Port) map[string]string {
 	names, err := askNames(ctx, ports)
 	for i, port := range ports {
 		if node := names[port.Address]; node != "" {

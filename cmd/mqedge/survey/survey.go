@@ -16,43 +16,46 @@ type SayFunc func(format string, args ...any)
 // Options are the operator's choices.
 type Options struct {
 	Say           SayFunc
-	Login         Login // Without one, an upstream is asked with the login of its delivery check, if it has one.
+	Login         Login // Without one, an upstream is probed with the login of its delivery check, if it has one.
 	FastFailover  bool
 	LiveMoves     bool
 	SessionExpiry string // EMQX's mqtt.session_expiry_interval as a valid duration; "" if it is not known.
 	Hooks         bool   // EMQX will call hooks, even if the configuration has none.
 	Offline       bool   // [Recommend] contacts nothing.
 
-	NodePorts [][]int // The ports of each node of a host, for those that EMQX does not name.
+	NodePorts [][]int // Groups of port numbers that are one node on each host, in case EMQX does not report its node names.
 
 	// AdviseRetry tells the operator how to ask the brokers again, after a survey has found something that prevents the delivery check,
 	// such as a missing login. The advice differs by command: import can be repeated, but init refuses to overwrite the files that it has
-	// written. It is called at most once, after everything else was said. The login has no password file if the command needs no flags for it.
+	// written. It is called at most once, after all other output. Its argument is the login to use next time: see [Login.Flags].
 	AdviseRetry func(Login)
 }
 
-// Recommend asks the endpoints of the MQTT upstreams of a configuration, which it does not change, and returns their settings by name. An
-// upstream that cannot be asked, offline or because its endpoints are discovered, gets the delivery check only with a login. One at which no
-// broker responds, or whose TLS is passed through, is in the result only if it has nodes: see [Settings.OnlyNodes].
+// Recommend probes the endpoints of c's MQTT upstreams, and returns the recommended settings by upstream name. It does not change c.
+//
+//   - An MQTT upstream that cannot be probed, offline or because its endpoints are discovered, gets untested settings. They add the
+//     delivery check only if there is a login.
+//   - An upstream at which no broker responds, or that has TLS passthrough, gets at most node names: see [Settings.OnlyNodes].
 func Recommend(ctx context.Context, c *configs.Config, o Options) map[string]Settings {
 	var found Brokers
 	if !o.Offline {
-		found = askUpstreams(ctx, o, mqttUpstreams(c, nil))
+		found = probeUpstreams(ctx, o, mqttUpstreams(c, nil))
 	}
 	o.Hooks = o.Hooks || len(hookSections(c)) > 0
 	all := found.recommend(ctx, o, c)
 	for _, u := range mqttUpstreams(c, nil) {
-		if wasAsked := len(found[surveyKey(u)]) > 0; !wasAsked {
+		if probed := len(found[surveyKey(u)]) > 0; !probed {
 			settings := u.settings(ctx, o)
 			settings.Nodes = all[u.name].Nodes
 			all[u.name] = settings
 		}
 	}
-	conclude(o, all)
+	sayFinalAdvice(o, all)
 	return all
 }
 
-// Complete adds to an imported configuration what works with its brokers. It is a [convert.Options.Complete].
+// Complete adds the recommended [Settings] that work with the probed brokers to an imported configuration. It implements
+// [convert.Options.Complete].
 func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, comments map[string]string) convert.Findings {
 	o.Hooks = len(hookSections(c)) > 0
 	all := s.recommend(ctx, o, c)
@@ -69,7 +72,7 @@ func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, com
 			o.Say("With hide_takeovers, hook servers do not get the disconnect of a live move, which would make the device look offline.")
 		}
 	}
-	conclude(o, all)
+	sayFinalAdvice(o, all)
 	o.Say("")
 	return found
 }
@@ -77,12 +80,12 @@ func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, com
 // recommend returns the settings of the upstreams that were found to lead to brokers.
 func (s Brokers) recommend(ctx context.Context, o Options, c *configs.Config) map[string]Settings {
 	for _, u := range mqttUpstreams(c, nil) {
-		if !u.webSocket && leadElsewhere(s[surveyKey(u)]) {
+		if !u.webSocket && speakOtherProtocol(s[surveyKey(u)]) {
 			o.Say("upstream %s does not speak MQTT, but its listener is set to read it, and would serve nobody: give it protocol: tcp", u.name)
 		}
 	}
 	upstreams := s.upstreamsOf(c)
-	plan := nameNodes(ctx, o, c, upstreams)
+	plan := planNodes(ctx, o, c, upstreams)
 	all := make(map[string]Settings)
 	for _, u := range upstreams {
 		o.Say("upstream %s: %d of %d endpoints respond", u.name, len(responding(u.ports)), len(u.ports))
@@ -92,11 +95,11 @@ func (s Brokers) recommend(ctx context.Context, o Options, c *configs.Config) ma
 	return all
 }
 
-// conclude says what the settings need from the operator.
-func conclude(o Options, all map[string]Settings) {
+// sayFinalAdvice prints what the settings need from the operator.
+func sayFinalAdvice(o Options, all map[string]Settings) {
 	switch {
 	case haveLiveMoves(all):
-		translates := slices.ContainsFunc(slices.Collect(maps.Values(all)), Settings.translates)
+		translates := slices.ContainsFunc(slices.Collect(maps.Values(all)), Settings.translatesMQTT3)
 		if translates {
 			o.Say(starter.TranslateWarning)
 		}
@@ -104,7 +107,7 @@ func conclude(o Options, all map[string]Settings) {
 		if translates && o.SessionExpiry == "" {
 			o.Say("Some persistent sessions of MQTT 3 reconnect in a drain, unless you add --session-expiry.")
 		}
-	case o.LiveMoves:
+	case o.LiveMoves: // No upstream has qualified for live moves.
 		o.Say("--live-moves has no effect: no upstream has got them")
 	}
 	var inOrder []Settings
@@ -117,8 +120,8 @@ func conclude(o Options, all map[string]Settings) {
 // sayNextSteps says what the delivery check needs from the operator. The ACL rules come first, because a retry would fail without them.
 func sayNextSteps(o Options, all []Settings) {
 	sayRules(o.Say, o.Login, all)
-	if i := slices.IndexFunc(all, func(s Settings) bool { return s.retry != nil }); i >= 0 {
-		o.AdviseRetry(*all[i].retry)
+	if i := slices.IndexFunc(all, func(s Settings) bool { return s.retryLogin != nil }); i >= 0 {
+		o.AdviseRetry(*all[i].retryLogin)
 	}
 }
 

@@ -60,7 +60,7 @@ func TestAnUpstreamIsAskedWithTheLoginAndTheTopicOfItsCheck(t *testing.T) {
 func TestOnlyAnUntestedBrokerGetsAdviceAboutEMQX6(t *testing.T) {
 	node := must.Value(broker.NewCluster().Start(broker.Options{Version: broker.EMQX63}))(t)
 	defer node.Close()
-	nodes := askTargets(t.Context(), []target{{Address: node.Addr(), Upstream: parse(t, `send_proxy: "off", endpoints: ['127.0.0.1:1']`).Upstreams["emqx"]}})
+	nodes := probeTargets(t.Context(), []target{{Address: node.Addr(), Upstream: parse(t, `send_proxy: "off", endpoints: ['127.0.0.1:1']`).Upstreams["emqx"]}})
 	advice := func(nodes []Port) string {
 		var said strings.Builder
 		say := func(format string, args ...any) { fmt.Fprintf(&said, format+"\n", args...) }
@@ -89,7 +89,7 @@ func TestOnlyTranslateComesWithAWarningOfIgnoreLoopDeliver(t *testing.T) {
 	} {
 		var said strings.Builder
 		say := func(format string, args ...any) { fmt.Fprintf(&said, format+"\n", args...) }
-		conclude(Options{Say: say}, map[string]Settings{"emqx": c.settings})
+		sayFinalAdvice(Options{Say: say}, map[string]Settings{"emqx": c.settings})
 		firstLine, _, _ := strings.Cut(said.String(), "\n")
 		if strings.Contains(firstLine, "mqtt.ignore_loop_deliver") != c.warns || strings.Contains(said.String(), "server_keepalive") {
 			t.Errorf("%s: the advice is %q, want ignore_loop_deliver first: %t, and no server_keepalive", name, said.String(), c.warns)

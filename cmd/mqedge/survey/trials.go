@@ -12,14 +12,14 @@ import (
 
 // deliveryTrial is the result of trying the delivery check.
 type deliveryTrial struct {
-	tried bool   // It is false if there was no trial, for example because only one node responds.
-	topic string // The topic with which all nodes pass, or "".
-	apart bool   // Some nodes do not get each other's messages.
+	tried         bool   // Set by [cluster.deliveryCheck]. False if there was no trial, as when only one node responds.
+	topic         string // The topic with which all nodes pass, or "".
+	notOneCluster bool   // Some nodes do not get each other's messages.
 }
 
 func (t deliveryTrial) works() bool { return t.topic != "" }
 
-// tryDelivery tries the delivery check with one topic after the other, until all nodes pass it or are seen to be apart.
+// tryDelivery tries the delivery check with one topic after the other, until all nodes pass it or are seen not to be one cluster.
 func tryDelivery(ctx context.Context, say SayFunc, nodes []Port, topics []string) deliveryTrial {
 	if AllNeedLogin(nodes) {
 		say("the delivery check does not work: %s", admin.Printable(nodes[0].LoginFailure))
@@ -27,13 +27,13 @@ func tryDelivery(ctx context.Context, say SayFunc, nodes []Port, topics []string
 	}
 	accepting := nodes[slices.IndexFunc(nodes, func(n Port) bool { return !n.NeedsLogin })]
 	for _, topic := range topics {
-		// The check itself would repeat a refused subscription at every node.
+		// Try one node first, to avoid a refused subscription at every node.
 		if err := accepting.tryTopic(ctx, topic); err != nil {
 			say("the delivery check does not work below %s: %s", topic, admin.Printable(accepting.Address+": "+err.Error()))
 			continue
 		}
 		say("publishing test messages below %s", topic)
-		result := askDelivery(ctx, nodes, topic)
+		result := runDeliveryCheck(ctx, nodes, topic)
 		failing := nodesWith(result, delivery.Outside, delivery.Split, delivery.Unchecked, delivery.Down, delivery.Waiting)
 		if len(failing) == 0 {
 			say("the nodes deliver each other's messages")
@@ -41,17 +41,17 @@ func tryDelivery(ctx context.Context, say SayFunc, nodes []Port, topics []string
 		}
 		say("the delivery check does not work:\n%s", strings.Join(failing, "\n"))
 		if len(nodesWith(result, delivery.Outside, delivery.Split)) > 0 {
-			return deliveryTrial{apart: true}
+			return deliveryTrial{notOneCluster: true}
 		}
 	}
 	return deliveryTrial{}
 }
 
 // tryTopic subscribes to a topic with the same levels as those of the delivery check.
-func (n *Port) tryTopic(ctx context.Context, prefix string) error {
+func (p *Port) tryTopic(ctx context.Context, prefix string) error {
 	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
 	defer cancel()
-	return n.login().TrySubscription(ctx, n.Address, prefix+"/trial/0/all", 0)
+	return p.newLogin().TrySubscription(ctx, p.Address, prefix+"/trial/0/all", 0)
 }
 
 // AllNeedLogin reports whether none of the nodes is known to accept the login of the survey.
