@@ -14,7 +14,7 @@ import (
 func RenderDeviceSearch(w io.Writer, s admin.DeviceSearch, now time.Time, width int) error {
 	var edges []string
 	for _, e := range s.Edges {
-		if !e.Since.IsZero() {
+		if gaveData := !e.Since.IsZero(); gaveData {
 			edges = append(edges, e.Edge)
 		}
 	}
@@ -30,7 +30,7 @@ func RenderDeviceSearch(w io.Writer, s admin.DeviceSearch, now time.Time, width 
 		}
 	}
 	names := strings.Join(edges, ", ")
-	return historyOf{edges: names, subject: "The history on " + names}.render(w, &s.History, now, width)
+	return historySource{edges: names, subject: "The history on " + names}.render(w, &s.History, now, width)
 }
 
 // MissingEdges returns a sentence for each edge whose data a search lacks. The sentences are not yet safe for a terminal.

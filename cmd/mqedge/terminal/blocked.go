@@ -17,18 +17,20 @@ func RenderBlocked(w io.Writer, list []admin.Block, now time.Time, width int) er
 		_, err := fmt.Fprintln(w, "no client is blocked")
 		return err
 	}
-	p := page{width: cmp.Or(max(width, 0), 1<<20)}
-	rows := []row{{cells: []string{"BLOCKED", ">ENDS IN", "SET BY", "KIND"}}}
+	const unlimitedWidth = 1 << 20
+	p := page{width: cmp.Or(max(width, 0), unlimitedWidth)}
+	rows := []row{{cells: []string{"BLOCKED", ">ENDS IN", "SET BY", "KIND"}}} // ">" aligns a column to the right.
 	for _, b := range list {
 		by := orDash(b.By)
 		if b.Local {
 			by += ", on this edge only"
 		}
-		for parameter, values := range b.Filter().Query() { // There is one. Its kind is the name of its flag.
+		// A block has one parameter, such as client_id_prefix. KIND shows it as the command's flag: client-id-prefix.
+		for parameter, values := range b.Filter().Query() {
 			rows = append(rows, row{cells: []string{keepEnd(visible(values[0]), widestClientID), age(b.Until.Sub(now)), by, strings.ReplaceAll(parameter, "_", "-")}})
 		}
 	}
-	if !slices.ContainsFunc(list, func(b admin.Block) bool { return b.ClientID == "" }) {
+	if hasGroups := slices.ContainsFunc(list, func(b admin.Block) bool { return b.ClientID == "" }); !hasGroups {
 		rows[0].cells[0] = "CLIENT ID"
 		for i := range rows {
 			rows[i].cells = rows[i].cells[:3]

@@ -2,8 +2,8 @@ package terminal
 
 import "unicode"
 
-// wide are the characters that take two columns of a terminal: East_Asian_Width W and F of Unicode, in ranges that
-// leave out no script.
+// wide are the characters that take two columns of a terminal: Unicode's East_Asian_Width W and F. The ranges are approximate, but
+// cover every wide script.
 var wide = &unicode.RangeTable{
 	R16: []unicode.Range16{
 		{0x1100, 0x115f, 1}, {0x231a, 0x231b, 1}, {0x2329, 0x232a, 1}, {0x23e9, 0x23ec, 1}, {0x23f0, 0x23f3, 3},
@@ -35,7 +35,7 @@ func columnsOf(r rune) int {
 	switch {
 	case r < 0x300:
 		return 1
-	case unicode.In(r, unicode.Mn, unicode.Me): // sits on the character before it
+	case unicode.In(r, unicode.Mn, unicode.Me): // Combining marks.
 		return 0
 	case unicode.Is(wide, r):
 		return 2
@@ -49,11 +49,11 @@ func keepEnd(s string, n int) string {
 	if len(runes) <= n && columns(s) <= n {
 		return s
 	}
-	room := n - 1 // and one for the ellipsis
+	available := n - 1 // The ellipsis takes one column.
 	i := len(runes)
-	for i > 0 && columnsOf(runes[i-1]) <= room && len(runes)-i < 2*n { // marks without end are no name
+	for i > 0 && columnsOf(runes[i-1]) <= available && len(runes)-i < 2*n { // Limit the runes too, because combining marks have no width.
 		i--
-		room -= columnsOf(runes[i])
+		available -= columnsOf(runes[i])
 	}
 	if i == 0 {
 		return s

@@ -34,14 +34,14 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 		if fullWidth(rows) > width {
 			hint = "--wide shows all columns in full"
 		}
-		p.table(p.without(rows, optionalColumns(list)...))
+		p.table(p.dropColumnsToFit(rows, optionalColumns(list)...))
 		p.text.WriteByte('\n')
 	}
-	p.line(0, sentence(count(list), hint))
+	p.line(0, sentence(countConnections(list), hint))
 	return p.write(w)
 }
 
-// optionalColumns returns the columns in the order in which a narrow screen loses them. A list that is sorted by traffic keeps that.
+// optionalColumns returns the columns in the order in which a narrow screen loses them. A list that is sorted by traffic keeps IN and OUT.
 func optionalColumns(list admin.ConnectionList) []string {
 	if list.Sort != "" {
 		return []string{"CIPHER", "PROTOCOL", "MOVE", "TLS", "MQTT", ">KEEPALIVE", "LISTENER", "NODE", "USER NAME", "IDENTITY"}
@@ -58,7 +58,7 @@ func Unidentified(filter group.Filter, list admin.ConnectionList) string {
 	const advice = "mqedge reads no CONNECT packet on tcp listeners or in WebSockets of http listeners, and a new client may not have sent one yet. " +
 		"Search with mqedge connections --address."
 	switch n := list.Unidentified; {
-	case n == nil && filter.NeedsConnect() && list.Total == 0:
+	case n == nil && filter.NeedsConnect() && list.Total == 0: // An older edge does not count them.
 		return advice
 	case n == nil || *n == 0:
 		return ""
@@ -77,7 +77,7 @@ func connectionRows(connections []proxy.Connection, now time.Time) []row {
 	if identities {
 		rows[0].cells = append(rows[0].cells, "IDENTITY")
 	}
-	// The column would only repeat itself unless an upstream moves clients live.
+	// The column MOVE is only informative if an upstream has `move: live`.
 	live := slices.ContainsFunc(connections, func(c proxy.Connection) bool {
 		return c.CanMove || c.Obstacle != "" && c.Obstacle != served.NotEnabled && c.Obstacle != served.NotMQTT
 	})
@@ -95,7 +95,7 @@ func connectionRows(connections []proxy.Connection, now time.Time) []row {
 	for _, c := range connections {
 		cells := []string{
 			keepEnd(visible(c.ClientID), widestClientID), c.Client.String(), c.Listener, cmp.Or(c.Name, c.Endpoint), age(now.Sub(c.Since)),
-			size(c.BytesIn), size(c.BytesOut), keepalive(&c), c.Version, c.TLSVersion, c.Protocol, c.TLSCipher,
+			size(c.BytesIn), size(c.BytesOut), keepaliveCell(&c), c.Version, c.TLSVersion, c.Protocol, c.TLSCipher,
 		}
 		if usernames {
 			cells = append(cells, keepEnd(visible(c.Username), widestClientID))
@@ -120,7 +120,7 @@ func connectionRows(connections []proxy.Connection, now time.Time) []row {
 	return rows
 }
 
-func count(list admin.ConnectionList) string {
+func countConnections(list admin.ConnectionList) string {
 	shown := len(list.Connections)
 	switch {
 	case shown < list.Total:
@@ -133,8 +133,7 @@ func count(list admin.ConnectionList) string {
 	return numtext.Grouped(shown) + " connections"
 }
 
-// keepalive is in seconds.
-func keepalive(c *proxy.Connection) string {
+func keepaliveCell(c *proxy.Connection) string {
 	switch {
 	case c.Version == "":
 		return "-"

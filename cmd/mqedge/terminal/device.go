@@ -13,18 +13,18 @@ import (
 )
 
 // RenderDeviceHistory writes the history of a client id for a screen of the given width. With width 0 it has all columns. It omits the id,
-// because scripts search the output for that to learn whether the device is connected.
+// because a script that searches the output for the id would otherwise conclude that the device is connected.
 func RenderDeviceHistory(w io.Writer, report *device.Report, now time.Time, width int) error {
-	return historyOf{edges: "this edge", subject: "This edge's history"}.render(w, report, now, width)
+	return historySource{edges: "this edge", subject: "This edge's history"}.render(w, report, now, width)
 }
 
-// historyOf says where a history comes from.
-type historyOf struct {
+// historySource says where a history comes from.
+type historySource struct {
 	edges   string // It follows the word "on".
 	subject string // It begins a sentence.
 }
 
-func (h historyOf) render(w io.Writer, report *device.Report, now time.Time, width int) error {
+func (h historySource) render(w io.Writer, report *device.Report, now time.Time, width int) error {
 	rows := historyRows(report.Events, now)
 	p := page{width: width}
 	if width <= 0 {
@@ -56,7 +56,7 @@ func (p *page) fitHistory(rows []row) []row {
 	for _, r := range rows {
 		r.cells[node] = keepEnd(r.cells[node], max(columns(r.cells[node])-excess, minNodeWidth))
 	}
-	return p.without(rows, ">LASTED", "ENDED BY", ">SILENT", "NODE")
+	return p.dropColumnsToFit(rows, ">LASTED", "ENDED BY", ">SILENT", "NODE")
 }
 
 // historyRows explains only the first of several events in a row that have the same cause.

@@ -13,7 +13,8 @@ import (
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
-// WaitingFor says what keeps a drain from being finished.
+// WaitingFor says what keeps a drain from being finished. A drain evicts the clients of a node: it either disconnects them, or moves them
+// to another node while they stay connected (a live move). The summary adds up the reports of all edges.
 func WaitingFor(s maintenance.Summary) string {
 	var left, moved, away string
 	if s.Connections > 0 {
@@ -22,7 +23,8 @@ func WaitingFor(s maintenance.Summary) string {
 	if s.Evicted.Live > 0 {
 		moved = numtext.Grouped(s.Evicted.Live) + " moved live"
 	}
-	onlyLiveMoves := s.Connections > 0 && s.Evicted.Live > 0 && s.Evicted.Reconnect == 0 // A client counts as absent during its live move.
+	// A client counts as absent during its live move, which is not worth reporting.
+	onlyLiveMoves := s.Connections > 0 && s.Evicted.Live > 0 && s.Evicted.Reconnect == 0
 	if s.Absent > 0 && !onlyLiveMoves {
 		away = withSessions(s.Absent) + " not back yet"
 	}
@@ -72,29 +74,31 @@ func Unreported(s maintenance.Summary) string {
 	return admin.Printable(sentence(parts...))
 }
 
-// Drained says what is known once no edge reports a connection at the endpoints of a drain, and what is not. missing is from the forecast
-// before the drain. Each line ends with a newline.
-func Drained(p maintenance.Progress, missing maintenance.Gains) string {
+// Drained describes the result of a drain, once no edge reports a connection at its endpoints. Each line ends with a newline.
+// forecastGains was counted before the drain: the clients that could have moved live with other settings.
+func Drained(p maintenance.Progress, forecastGains maintenance.Gains) string {
 	s := p.Sum()
 	lines := []string{emptyEdges(p)}
 	if s.Evicted.Live+s.Evicted.Reconnect > 0 {
 		lines = append(lines, howClientsLeave(s.Evicted, "moved live", "had to reconnect"))
-		lines = append(lines, connectedEarlier(missing)...)
+		lines = append(lines, adviseReconnect(forecastGains)...)
 	}
-	var blind []string
+	var tooOld []string
 	for _, e := range p.Edges {
-		if e.Run != 0 && !e.NoticesLosses { // An edge without a run has counted no clients at all.
-			blind = append(blind, cmp.Or(e.Edge, "this edge"))
+		countsClients := e.Run != 0 // Run identifies an edge's count of evicted clients.
+		if countsClients && !e.NoticesLosses {
+			tooOld = append(tooOld, cmp.Or(e.Edge, "this edge"))
 		}
 	}
+	allReportsComplete := len(s.Hosts) == 0 // Hosts has only the edges with incomplete reports.
 	switch {
 	case s.Absent > 0:
 		lines = append(lines, withSessions(s.Absent)+" not back")
-	case s.Lost == 0 && s.Stranded == 0 && len(s.Hosts) == 0:
+	case s.Lost == 0 && s.Stranded == 0 && allReportsComplete:
 		lines = append(lines, "all moved clients with persistent sessions are back")
 	}
-	if blind != nil {
-		lines = append(lines, "these edges are too old to notice a client that is back without its session: "+strings.Join(blind, ", "))
+	if tooOld != nil {
+		lines = append(lines, "these edges are too old to notice a client that is back without its session: "+strings.Join(tooOld, ", "))
 	}
 	if s.Stranded > 0 {
 		lines = append(lines, withSessions(s.Stranded)+" without an endpoint to return to")
@@ -110,7 +114,7 @@ func Drained(p maintenance.Progress, missing maintenance.Gains) string {
 	return admin.PrintableLines(lines...) + "\n"
 }
 
-// notCounted returns the lines that name the members about which a result says nothing.
+// notCounted returns the lines that name the gossip members about which a result says nothing.
 func notCounted(edges, presumedAgents []string) (lines []string) {
 	if len(edges) > 0 {
 		lines = append(lines, "these edges are not counted, because they are dead or do not share this drain: "+strings.Join(edges, ", "))
@@ -121,7 +125,7 @@ func notCounted(edges, presumedAgents []string) (lines []string) {
 	return lines
 }
 
-// emptyEdges says which edges are known to have no connection. The first edge is the one that was asked, and always knows its own.
+// emptyEdges says which edges are known to have no connection. The first edge is the one that was asked, so its report is never missing.
 func emptyEdges(p maintenance.Progress) string {
 	const here = "no connection is left on this edge"
 	others, reported := len(p.Edges)-1, 0
@@ -159,7 +163,7 @@ func paused(why string) string {
 	return "paused: " + why
 }
 
-// drains shows the evictions of clients, the results of live moves, and the drains that no table of an upstream has.
+// drains writes three tables: the evictions of clients, the results of live moves, and the drained endpoints that have left their upstream.
 func (p *page) drains(s admin.Status) {
 	d := s.Drains
 	evictions := []row{{cells: []string{"MOVING FROM", "REASON", ">LEFT", ">MOVED", ">TIME LEFT"}, style: styleHead}}
@@ -183,9 +187,9 @@ func (p *page) drains(s admin.Status) {
 	gone := []row{{cells: []string{"DRAINED AND GONE", "UPSTREAM"}, note: "the drain applies again if the endpoint returns", style: styleHead}}
 	for _, e := range d.Drained {
 		if e.Gone {
-			var was admin.Endpoint
-			was.Node, was.Name, was.Address = e.Node, e.Name, e.Endpoint
-			gone = append(gone, row{cells: []string{was.Label(), e.Upstream}, note: e.Reason})
+			var endpoint admin.Endpoint
+			endpoint.Node, endpoint.Name, endpoint.Address = e.Node, e.Name, e.Endpoint
+			gone = append(gone, row{cells: []string{endpoint.Label(), e.Upstream}, note: e.Reason})
 		}
 	}
 	for _, rows := range [][]row{evictions, liveRows(d.Live), gone} {
@@ -199,8 +203,8 @@ func timeLeft(m maintenance.Eviction) string {
 	return age(time.Duration(m.Remaining * float64(time.Second)))
 }
 
-// removed is the note of an upstream that is shown only because it has connections.
-func removed(u admin.Upstream) string {
+// removedNote returns the note for an upstream that is no longer configured, but still has connections.
+func removedNote(u admin.Upstream) string {
 	if !u.Removed {
 		return ""
 	}

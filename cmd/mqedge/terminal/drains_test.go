@@ -14,7 +14,7 @@ func TestStatusAndTopShowWhatIsUnderMaintenance(t *testing.T) {
 	if err := Render(&status, s, 120); err != nil {
 		t.Fatal(err)
 	}
-	screen, _ := (&top{status: s}).screen(look{width: 120}, noon)
+	screen, _ := (&top{status: s}).screen(viewSettings{width: 120}, noon)
 	for command, text := range map[string]string{"status": status.String(), "top": strings.Join(screen, "\n")} {
 		words := strings.Join(strings.Fields(text), " ")
 		for _, want := range []string{

@@ -26,7 +26,8 @@ type endpointTable struct {
 	brief bool
 }
 
-// rows returns the table. If it is too wide, only the node or the address stays in the first column, because commands need whole names.
+// rows returns the table. If it is too wide, only the node or the address stays in the first column. Truncated names could not be copied
+// into commands.
 func (t *endpointTable) rows(width int) []row {
 	rows := t.layOut(false)
 	if fullWidth(rows) <= width {
@@ -39,7 +40,7 @@ func (t *endpointTable) rows(width int) []row {
 	return rows
 }
 
-// repeatLongLabels begins the note of a row with its first cell if the table will shorten that cell.
+// repeatLongLabels prepends a row's full label (its first cell) to its note if the table will truncate the label.
 func repeatLongLabels(rows []row, width int) {
 	widest := 0
 	for _, r := range rows {
@@ -92,7 +93,7 @@ func (t *endpointTable) labelOfSingle(e *admin.Endpoint, nameWidth int, narrow b
 	return e.Node + strings.Repeat(" ", 1+nameWidth-columns(e.Node)) + e.PortLabel(), ""
 }
 
-// nodeRows returns the rows of a node with several ports. What is true of all ports is said once.
+// nodeRows returns the rows of a node with several ports. A note that applies to all ports appears only in the node's row.
 func (t *endpointTable) nodeRows(index int, narrow bool) []row {
 	n := t.nodes[index]
 	uniform := n.IsUniform()
@@ -159,7 +160,7 @@ func (t *endpointTable) details(e *admin.Endpoint) string {
 	if t.brief {
 		return ""
 	}
-	return sentence(inContainer(e), provider(e.Provider))
+	return sentence(containerNote(e), provider(e.Provider))
 }
 
 // stateNote says why an endpoint has its state, and whether one that is draining responds.
@@ -175,16 +176,16 @@ func stateNote(e *admin.Endpoint, now time.Time) string {
 	return sentence(cmp.Or(health, "not checked"), e.Reason)
 }
 
-// notReached explains the state of the endpoints that have no reason for it, once for their upstream.
-func notReached(u admin.Upstream) string {
+// notReachedNote explains the state "unknown" once for an upstream, if an endpoint has that state without a reason.
+func notReachedNote(u admin.Upstream) string {
 	if slices.ContainsFunc(u.Endpoints, func(e admin.Endpoint) bool { return e.State == admin.Unknown && e.Reason == "" }) {
 		return "unknown: not reached yet"
 	}
 	return ""
 }
 
-// inContainer is for older edges, which know no nodes.
-func inContainer(e *admin.Endpoint) string {
+// containerNote names the container of an endpoint that has no node name, as in the status of older edges.
+func containerNote(e *admin.Endpoint) string {
 	if e.Node != "" || e.Container == "" || e.Container == e.Name {
 		return ""
 	}

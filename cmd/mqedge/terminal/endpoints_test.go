@@ -26,7 +26,7 @@ func TestStatusAndTopLeadWithNodes(t *testing.T) {
 			if err := Render(&status, s, 80); err != nil {
 				t.Fatal(err)
 			}
-			screen, _ := (&top{status: s}).screen(look{width: 80, height: 24}, noon)
+			screen, _ := (&top{status: s}).screen(viewSettings{width: 80, height: 24}, noon)
 			check, _ := Check(s)
 			checkGolden(t, name, status.String()+"---- top\n"+strings.Join(screen, "\n")+"\n---- check\n"+check)
 		})
@@ -36,7 +36,7 @@ func TestStatusAndTopLeadWithNodes(t *testing.T) {
 func TestTopShowsDeadNodesBeforeOneWithADeadPort(t *testing.T) {
 	scene := admintest.Nodes(noon, 5, 3, 2)
 	scene.Change("10.0.0.1:1884", func(e *admin.Endpoint) { e.Up, e.Reason = false, "refused" })
-	screen, _ := (&top{status: admin.Status{Time: noon, Upstreams: scene.Now.Upstreams}}).screen(look{width: 80, height: 24}, noon)
+	screen, _ := (&top{status: admin.Status{Time: noon, Upstreams: scene.Now.Upstreams}}).screen(viewSettings{width: 80, height: 24}, noon)
 	text := strings.Join(strings.Fields(strings.Join(screen, " ")), " ")
 	_, rest, _ := strings.Cut(text, "node5 (3 ports) down")
 	if !strings.Contains(rest, "node1 (3 ports) mixed") || !strings.Contains(rest, "2 up, 1 down 10.0.0.1:1884 down") || strings.Contains(text, "10.0.0.1:1883") {

@@ -24,14 +24,14 @@ func RenderEvents(w io.Writer, list journal.EventList, width int) error {
 func Event(e journal.Event, width int) string {
 	p := page{width: cmp.Or(max(width, 0), 1<<20)}
 	if e.Count > 1 && !e.FirstTime.IsZero() {
-		e.Text, e.Count = fmt.Sprintf("%s (%d times since %s)", e.Text, e.Count, beginning(e)), 1
+		e.Text, e.Count = fmt.Sprintf("%s (%d times since %s)", e.Text, e.Count, firstOccurrence(e)), 1
 	}
 	p.hanging(e.Time.Local().Format(time.DateTime)+"  "+levelName(e.Level)+gap, eventText(e))
 	return p.text.String()
 }
 
-// beginning returns the local time of the first occurrence, with its date if the latest was on another day.
-func beginning(e journal.Event) string {
+// firstOccurrence returns the local time of the first occurrence, with its date if the latest was on another day.
+func firstOccurrence(e journal.Event) string {
 	first := e.FirstTime.Local()
 	if first.Format(time.DateOnly) == e.Time.Local().Format(time.DateOnly) {
 		return first.Format(time.TimeOnly)

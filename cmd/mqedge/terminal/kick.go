@@ -44,7 +44,7 @@ func Unconfirmed(k admin.Kicking) (sentences []string) {
 	return sentences
 }
 
-// NotAsked returns a sentence for each kind of member about which a kick says nothing.
+// NotAsked returns sentences that name the gossip members that are missing from a kick's result.
 func NotAsked(k admin.Kicking) (sentences []string) {
 	for _, kind := range []struct {
 		hosts []string

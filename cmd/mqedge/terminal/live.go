@@ -16,24 +16,28 @@ import (
 )
 
 // DryRun says what a drain would do to the clients. With keep, the drain would leave them where they are. Each line ends with a newline.
+//
+// A client either has to reconnect, or moves live: it changes its node while it stays connected. The setting move: live turns that on, and
+// the settings in the section live_move extend it to more clients. The forecast's Gains count the clients that each setting would add.
 func DryRun(f maintenance.Forecast, keep bool) string {
 	lines := []string{howClientsLeave(f.Clients, "can move live", "will reconnect")}
 	if keep {
 		lines[0] = numtext.Count(f.Live+f.Reconnect, "client") + " will stay connected"
 	} else {
-		lines = slices.Concat(lines, gainOfMoveLive(f), connectedEarlier(f.Gains), gains(f), gainsOfTerminate(f.Gains))
+		lines = slices.Concat(lines, adviseEnablingLiveMoves(f), adviseReconnect(f.Gains), adviseOptionalSettings(f), adviseTerminate(f.Gains))
 	}
-	if len(f.Edges) > 1 && Unasked(f) == "" {
+	if missingReports := Unasked(f); len(f.Edges) > 1 && missingReports == "" {
 		lines = append(lines, fmt.Sprintf("these are the clients of %d edges", len(f.Edges)))
 	}
 	lines = append(lines, notCounted(f.Uncounted, f.PresumedAgents)...)
 	return admin.PrintableLines(lines...) + "\n"
 }
 
-// MissingKeys says which keys would have kept more clients of a drain connected. It is empty if there are none, or else ends with a newline.
+// MissingKeys says which configuration keys would have kept more clients connected during a drain. The text is empty if there are none, or
+// else ends with a newline.
 func MissingKeys(f maintenance.Forecast) string {
 	f.GainsUnknown = nil // An older edge is no reason for a note.
-	lines := slices.Concat(gainOfMoveLive(f), gains(f), gainsOfTerminate(f.Gains))
+	lines := slices.Concat(adviseEnablingLiveMoves(f), adviseOptionalSettings(f), adviseTerminate(f.Gains))
 	if len(lines) == 0 {
 		return ""
 	}
@@ -41,7 +45,7 @@ func MissingKeys(f maintenance.Forecast) string {
 	return admin.PrintableLines(slices.Insert(lines, 0, first)...) + "\n"
 }
 
-func gainOfMoveLive(f maintenance.Forecast) []string {
+func adviseEnablingLiveMoves(f maintenance.Forecast) []string {
 	gain := f.Reasons[served.NotEnabled]
 	if gain == 0 {
 		return nil
@@ -49,16 +53,16 @@ func gainOfMoveLive(f maintenance.Forecast) []string {
 	return []string{fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", numtext.Grouped(gain))}
 }
 
-// connectedEarlier explains the clients that cannot move although their upstream has the key that they need.
-func connectedEarlier(g maintenance.Gains) []string {
+// adviseReconnect explains the clients that cannot move live because they connected before the setting that they need was turned on.
+func adviseReconnect(g maintenance.Gains) []string {
 	if g.AfterReconnect == 0 {
 		return nil
 	}
 	return []string{"clients that connected before a key of live_move was set can move live only after they have reconnected"}
 }
 
-// gains says what each key of live_move would gain.
-func gains(f maintenance.Forecast) (lines []string) {
+// adviseOptionalSettings says how many more clients each setting under live_move would keep connected.
+func adviseOptionalSettings(f maintenance.Forecast) (lines []string) {
 	count := "%s"
 	if len(f.GainsUnknown) > 0 {
 		count = "at least %s"
@@ -80,6 +84,7 @@ func gains(f maintenance.Forecast) (lines []string) {
 			"do not set live_move for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes")
 	}
 	if f.Gains.Grace+f.Gains.Translate > 0 {
+		// A clean session needs the grace in two cases: on EMQX 6, and if the client has a will and uses EMQX's WebSocket port.
 		lines = append(lines, `clean sessions need grace: 1s on EMQX 6, and with a will at EMQX's WebSocket port; otherwise grace: "off" has fewer side effects`)
 	}
 	for _, host := range f.GainsUnknown {
@@ -88,9 +93,9 @@ func gains(f maintenance.Forecast) (lines []string) {
 	return lines
 }
 
-// gainsOfTerminate says what websocket.terminate would gain. The key can open a port without passwords to the public, so it is never named without
-// that warning.
-func gainsOfTerminate(g maintenance.Gains) (lines []string) {
+// adviseTerminate says how many more clients websocket.terminate would let move live. It adds a warning, because the setting sends public
+// WebSocket clients to EMQX's TCP listener, which may require no password.
+func adviseTerminate(g maintenance.Gains) (lines []string) {
 	const change = "with websocket.terminate and an upstream of EMQX's TCP ports, " // The key alone would send plain MQTT to the WebSocket ports.
 	if g.Terminate > 0 {
 		lines = append(lines, change+numtext.Count(g.Terminate, "more WebSocket client")+" could move live")
@@ -106,7 +111,8 @@ func gainsOfTerminate(g maintenance.Gains) (lines []string) {
 		"first read docs/guides/websocket-and-http.md#keep-websocket-clients-connected-when-emqx-restarts")
 }
 
-// Unasked names each edge whose clients are missing from a forecast, with the reason. It returns "" if there is none.
+// Unasked names each edge that has not fully reported its clients for a forecast, for example because it is silent or too old, with the
+// reason. It returns "" if there is none.
 func Unasked(f maintenance.Forecast) string {
 	hosts := make(map[maintenance.ReportState][]string)
 	for _, e := range f.Edges {
@@ -117,7 +123,7 @@ func Unasked(f maintenance.Forecast) string {
 	return Unreported(maintenance.Summary{Hosts: hosts})
 }
 
-// howClientsLeave describes both kinds of clients, each with its verb.
+// howClientsLeave returns a text such as "5 clients can move live; 0 will reconnect".
 func howClientsLeave(c maintenance.Clients, live, reconnect string) string {
 	text := fmt.Sprintf("%s %s; %s %s", numtext.Count(c.Live, "client"), live, numtext.Grouped(c.Reconnect), reconnect)
 	if c.Reconnect > 0 {
@@ -168,8 +174,10 @@ func liveRows(all []maintenance.LiveMoves) []row {
 			fallbacks += n
 		}
 		r := row{
-			cells: []string{l.Upstream, numtext.Grouped(l.Moved), numtext.Grouped(fallbacks), pause(l.PauseP50), pause(l.PauseP99), pause(l.PauseMax)},
-			note:  byReason(l.Fallbacks, func(why string) string { return why }),
+			cells: []string{
+				l.Upstream, numtext.Grouped(l.Moved), numtext.Grouped(fallbacks), pauseCell(l.PauseP50), pauseCell(l.PauseP99), pauseCell(l.PauseMax),
+			},
+			note: byReason(l.Fallbacks, func(why string) string { return why }),
 		}
 		if l.Suspended {
 			r.note, r.style = sentence("suspended after repeated failures", r.note), styleWarn
@@ -179,7 +187,7 @@ func liveRows(all []maintenance.LiveMoves) []row {
 	return rows
 }
 
-func pause(seconds float64) string {
+func pauseCell(seconds float64) string {
 	if seconds == 0 {
 		return "-"
 	}

@@ -41,7 +41,7 @@ func TestALongListSaysHowManyProblemsAreLeftOut(t *testing.T) {
 	if err := Render(&out, s, 80); err != nil || strings.Count(out.String(), "a is down") != maxOfKind || !strings.Contains(out.String(), "and 195 more of the kind endpoint_down") {
 		t.Errorf("%v\n%s", err, &out)
 	}
-	if lines := problemLines(s, look{width: 80}); len(lines) != maxInTop || !strings.Contains(lines[maxInTop-1], "198 more") {
+	if lines := problemLines(s, viewSettings{width: 80}); len(lines) != maxInTop || !strings.Contains(lines[maxInTop-1], "198 more") {
 		t.Errorf("%q", lines)
 	}
 }

@@ -76,7 +76,7 @@ func refusedWithoutID(query admin.RefusedQuery, list admin.RefusedList) string {
 		whose = "this client"
 	}
 	switch n := list.Unidentified; {
-	case n == nil && query.NeedsConnect() && list.Total == 0:
+	case n == nil && query.NeedsConnect() && list.Total == 0: // An older edge does not count them.
 		return advice
 	case n == nil || *n == 0:
 		return ""

@@ -72,7 +72,7 @@ func (p *page) routes(l admin.Listener, evictions []maintenance.Eviction, now ti
 		if r.Share < 100 {
 			share = percentage(r.Share)
 		}
-		if set := byHand(l, r.Name, r.Upstream); set != nil {
+		if set := manualShare(l, r.Name, r.Upstream); set != nil {
 			share = percentage(r.Share)
 			note = fmt.Sprintf("set %s %s ago; the configuration has %s", set.By, age(now.Sub(set.Since)), percentage(set.InFile))
 		}
@@ -81,7 +81,7 @@ func (p *page) routes(l admin.Listener, evictions []maintenance.Eviction, now ti
 			note:  note,
 		})
 	}
-	rows[0].note = migration(l, evictions)
+	rows[0].note = migrationNote(l, evictions)
 	p.table(rows)
 }
 
@@ -93,8 +93,8 @@ func redirected(to string) string {
 	return "(to " + to + ")"
 }
 
-// migration describes how far the clients of a listener have moved, while they do.
-func migration(l admin.Listener, evictions []maintenance.Eviction) string {
+// migrationNote describes the progress while a changed share moves a listener's clients to another upstream.
+func migrationNote(l admin.Listener, evictions []maintenance.Eviction) string {
 	if l.Shares == nil || l.Shares.Eviction == nil || l.Shares.Eviction.Ended {
 		return ""
 	}
@@ -103,7 +103,7 @@ func migration(l admin.Listener, evictions []maintenance.Eviction) string {
 	switch {
 	case m.Paused != "":
 		return sentence(text, paused(m.Paused), sentence(m.Advice()...))
-	case len(m.Waiting) > 0: // An older server gives no reason.
+	case len(m.Waiting) > 0: // An older edge sends Waiting, but no reason in Paused.
 		return text + "; waiting for an endpoint of " + strings.Join(m.Waiting, ", ")
 	}
 	if i := slices.IndexFunc(evictions, func(m maintenance.Eviction) bool { return m.Listener == l.Name }); i >= 0 {
@@ -112,8 +112,8 @@ func migration(l admin.Listener, evictions []maintenance.Eviction) string {
 	return text
 }
 
-// byHand returns how the share of a route was set by hand, or nil.
-func byHand(l admin.Listener, route, upstream string) *maintenance.ByHand {
+// manualShare returns the command's override of a route's share, or nil.
+func manualShare(l admin.Listener, route, upstream string) *maintenance.ByHand {
 	if l.Shares == nil {
 		return nil
 	}

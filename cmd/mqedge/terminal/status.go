@@ -132,7 +132,7 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 		table.figures = func(n admin.Node) []string { return append(statusFigures(n), announcedCell(n)) }
 	}
 	rows := table.rows(p.width)
-	rows[0].note = sentence(removed(u), discoveryError(u), listed("accepts ", u.Accepts), notReached(u))
+	rows[0].note = sentence(removedNote(u), discoveryError(u), listed("accepts ", u.Accepts), notReachedNote(u))
 	if len(u.Endpoints) == 0 {
 		rows[0].note = sentence("no endpoints", rows[0].note)
 	}

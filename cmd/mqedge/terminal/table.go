@@ -14,14 +14,14 @@ const (
 	narrowest = 12   // no column is made narrower
 )
 
-// page is the text so far.
+// page collects the output for a screen of a given width.
 type page struct {
 	width int
 	paint func(style, text string) string // nil = no styles
 	text  strings.Builder
 }
 
-// row is a line of a table. The note is written behind it, or below if it does not fit.
+// row is a line of a table. The note is written after it, or below if it does not fit.
 type row struct {
 	cells  []string
 	note   string
@@ -62,15 +62,15 @@ func (p *page) table(rows []row) {
 			}
 			line.WriteString(cell + pad)
 		}
-		p.noted(strings.TrimRight(line.String(), " "), admin.Printable(r.note), r.style)
+		p.lineWithNote(strings.TrimRight(line.String(), " "), admin.Printable(r.note), r.style)
 		for _, advice := range r.advice {
-			p.noted("    "+admin.Printable(advice), "", r.style)
+			p.lineWithNote("    "+admin.Printable(advice), "", r.style)
 		}
 	}
 }
 
-// without removes the named columns, one after the other, until the table fits without shortening a cell.
-func (p *page) without(rows []row, names ...string) []row {
+// dropColumnsToFit removes the named columns, one after the other, until the table fits without shortening a cell.
+func (p *page) dropColumnsToFit(rows []row, names ...string) []row {
 	for _, name := range names {
 		if fullWidth(rows) <= p.width {
 			break
@@ -98,7 +98,7 @@ func fullWidth(rows []row) int {
 	return total
 }
 
-func (p *page) noted(line, note, style string) {
+func (p *page) lineWithNote(line, note, style string) {
 	paint := func(s string) string {
 		if p.paint == nil {
 			return s
@@ -118,22 +118,22 @@ func (p *page) noted(line, note, style string) {
 // line writes indented text and breaks it between words.
 func (p *page) line(indent int, text string) { p.hanging(strings.Repeat(" ", indent), text) }
 
-// hanging writes text behind a head and breaks it between words. Later lines begin under the text.
-func (p *page) hanging(head, text string) {
-	head = admin.Printable(head)
-	indent := columns(head)
+// hanging writes text after a prefix and breaks it between words. Later lines begin under the text.
+func (p *page) hanging(prefix, text string) {
+	prefix = admin.Printable(prefix)
+	indent := columns(prefix)
 	for i, line := range wordwrap.LinesFunc(admin.Printable(text), max(p.width-indent, 20), columns) {
 		if i > 0 { // a long path moves to the left, and stays whole
-			head = strings.Repeat(" ", max(min(indent, p.width-columns(line)), 0))
+			prefix = strings.Repeat(" ", max(min(indent, p.width-columns(line)), 0))
 		}
-		p.text.WriteString(strings.TrimRight(head+line, " ") + "\n")
+		p.text.WriteString(strings.TrimRight(prefix+line, " ") + "\n")
 	}
 }
 
-// Hanging returns text behind a head, broken between words for a screen of that width. Later lines begin under the text.
-func Hanging(head, text string, width int) string {
+// Hanging returns text after a prefix, broken between words for a screen of that width. Later lines begin under the text.
+func Hanging(prefix, text string, width int) string {
 	p := page{width: width}
-	p.hanging(head, text)
+	p.hanging(prefix, text)
 	return p.text.String()
 }
 

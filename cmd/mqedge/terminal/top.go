@@ -17,36 +17,36 @@ import (
 // historySamples is how many samples are kept; the server keeps as many.
 const historySamples = 300
 
-// top is the state of `mqedge top`: the latest answers and what follows from earlier ones.
+// top is the state of `mqedge top`: the latest responses of the admin API, and the rates and history derived from earlier ones.
 type top struct {
-	status    admin.Status
-	rates     map[string]float64 // a second, by endpointKey and hookKey; none before the second answer
-	listeners map[string]journal.ListenerHistory
-	upstreams map[string]journal.UpstreamHistory
-	samples   uint64          // the number of the latest one
-	events    []journal.Event // the latest last
-	eventID   uint64          // the latest one
-	answered  time.Time       // when the latest answer came
-	err       error           // of the latest request
+	status      admin.Status
+	rates       map[string]float64 // Per second, by endpointKey and hookKey. Empty until two responses have come.
+	listeners   map[string]journal.ListenerHistory
+	upstreams   map[string]journal.UpstreamHistory
+	lastSample  uint64          // The sequence number of the latest sample.
+	events      []journal.Event // Oldest first.
+	lastEventID uint64
+	refreshedAt time.Time // When the latest refresh succeeded.
+	err         error     // The error of the latest refresh.
 }
 
-// ask gets new answers. After an error it keeps the earlier ones.
-func (t *top) ask(ctx context.Context, c *admin.Client) error {
+// refresh requests the status, and the new samples and events. After an error it keeps the earlier data.
+func (t *top) refresh(ctx context.Context, c *admin.Client) error {
 	s, err := c.Status(ctx)
 	if err == nil && !s.Version.Started.Equal(t.status.Version.Started) {
-		*t = top{} // another process
+		*t = top{} // Another process responds now.
 	}
 	var h journal.History
 	if err == nil {
-		h, err = c.History(ctx, t.samples)
+		h, err = c.History(ctx, t.lastSample)
 	}
 	var e journal.EventList
 	if err == nil {
-		e, err = c.Events(ctx, t.eventID)
+		e, err = c.Events(ctx, t.lastEventID)
 	}
 	t.err = err
 	if err == nil {
-		t.answered = time.Now()
+		t.refreshedAt = time.Now()
 		t.update(s, h, e)
 	}
 	return err
@@ -71,15 +71,16 @@ func (t *top) update(s admin.Status, h journal.History, e journal.EventList) {
 		t.events = append(t.events, event)
 	}
 	t.events = t.events[max(0, len(t.events)-100):]
-	t.eventID = e.Last
+	t.lastEventID = e.Last
 }
 
-// counters are those whose rates are shown, by endpointKey and hookKey.
+// counters returns the counters whose rates are shown, by endpointKey and hookKey.
 func counters(s admin.Status) map[string]uint64 {
 	out := make(map[string]uint64)
 	for _, u := range s.Upstreams {
 		for _, e := range u.Endpoints {
-			_, out[endpointKey(u, e)] = e.Responses()
+			_, connectsOrCalls := e.Responses()
+			out[endpointKey(u, e)] = connectsOrCalls
 		}
 		if u.ExHook != nil {
 			for _, h := range u.ExHook.Hooks {
@@ -100,10 +101,10 @@ func hookKey(u admin.Upstream, h exhook.HookStatus) string {
 // addSamples appends the new samples to the series.
 func (t *top) addSamples(h journal.History) {
 	listeners, upstreams := t.listeners, t.upstreams
-	if h.Last < t.samples {
-		listeners, upstreams = nil, nil // another process
+	if h.Last < t.lastSample {
+		listeners, upstreams = nil, nil // Another process responds now.
 	}
-	t.samples = h.Last
+	t.lastSample = h.Last
 	t.listeners, t.upstreams = make(map[string]journal.ListenerHistory), make(map[string]journal.UpstreamHistory)
 	for _, l := range h.Listeners {
 		was := listeners[l.Name]
@@ -136,7 +137,7 @@ func extend(old, more journal.Series) journal.Series {
 	return all[max(0, len(all)-historySamples):]
 }
 
-// merge combines series that end at the same time. A value is NaN if it is in all of them.
+// merge combines series that end at the same time. It skips unknown samples (NaN), so a result is NaN only if no series has a value.
 func merge(all []journal.Series, combine func(a, b float32) float32) journal.Series {
 	longest := 0
 	for _, s := range all {
@@ -147,10 +148,10 @@ func merge(all []journal.Series, combine func(a, b float32) float32) journal.Ser
 		out[i] = float32(math.NaN())
 		for _, s := range all {
 			at := len(s) - longest + i
-			if at < 0 || s[at] != s[at] {
+			if at < 0 || !isKnown(s[at]) {
 				continue
 			}
-			if out[i] != out[i] {
+			if !isKnown(out[i]) {
 				out[i] = s[at]
 				continue
 			}
@@ -190,20 +191,20 @@ func ofCalls(t *top, combine func(a, b float32) float32, of func(journal.CallHis
 	return merge(all, combine)
 }
 
-// The orders of endpoints, in which the key s goes through them.
+// The sort orders of endpoints. The key s cycles through them.
 const (
 	byState = iota
 	byAddress
 	byActive
 	byRate
 	byFailures
-	orders
+	numOrders
 )
 
-var orderNames = [orders]string{"state", "address", "active", "rate", "failures"}
+var orderNames = [numOrders]string{"state", "address", "active", "rate", "failures"}
 
-// inOrder sorts the nodes of an upstream, the worst states and the largest numbers first.
-func (t *top) inOrder(u admin.Upstream, nodes []admin.Node, order int, reverse bool) []admin.Node {
+// sortNodes sorts the nodes of an upstream, the worst states and the largest numbers first.
+func (t *top) sortNodes(u admin.Upstream, nodes []admin.Node, order int, reverse bool) []admin.Node {
 	rate := func(e admin.Endpoint) float64 { return t.rates[endpointKey(u, e)] }
 	slices.SortStableFunc(nodes, func(a, b admin.Node) int {
 		c := 0
@@ -213,7 +214,7 @@ func (t *top) inOrder(u admin.Upstream, nodes []admin.Node, order int, reverse b
 		case byAddress:
 			c = numtext.Compare(a[0].Address, b[0].Address)
 		case byActive:
-			c = cmp.Compare(total(b, load), total(a, load))
+			c = cmp.Compare(total(b, activeCount), total(a, activeCount))
 		case byRate:
 			c = cmp.Compare(total(b, rate), total(a, rate))
 		case byFailures:
@@ -243,7 +244,7 @@ func ranks(n admin.Node) (all []int) {
 	return all
 }
 
-func load(e admin.Endpoint) int64 {
+func activeCount(e admin.Endpoint) int64 {
 	if e.Provider != nil {
 		return int64(e.Provider.InFlight)
 	}
@@ -278,7 +279,7 @@ func latest(s journal.Series) float64 {
 // perSecond formats a rate. NaN is unknown.
 func perSecond(v float64) string {
 	switch {
-	case v != v:
+	case math.IsNaN(v):
 		return "-"
 	case v == 0:
 		return "0"
@@ -292,7 +293,7 @@ func perSecond(v float64) string {
 
 func duration(v float64) string {
 	switch {
-	case v != v || v == 0:
+	case math.IsNaN(v) || v == 0:
 		return "-"
 	case v < 0.01:
 		return fmt.Sprintf("%.1fms", v*1e3)
@@ -303,7 +304,7 @@ func duration(v float64) string {
 }
 
 func volume(v float64) string {
-	if v != v {
+	if math.IsNaN(v) {
 		return "-"
 	}
 	return size(uint64(v))

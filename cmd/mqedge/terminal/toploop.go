@@ -14,10 +14,10 @@ import (
 type TopOptions struct {
 	Client   *admin.Client
 	Out      io.Writer
-	Interval time.Duration // between requests
+	Interval time.Duration // The time between requests.
 	Colour   bool
 
-	// For Top, of a terminal in raw mode. Size is called before each drawing, and Resized causes one.
+	// Only Top uses these. Keys delivers the input of a terminal in raw mode. Size is called before each frame, and Resized causes a redraw.
 	Keys    <-chan []byte
 	Size    func() (width, height int)
 	Resized <-chan struct{}
@@ -27,40 +27,43 @@ type TopOptions struct {
 const (
 	enterScreen = "\x1b[?1049h\x1b[?25l\x1b[?7l"
 	leaveScreen = "\x1b[?7h\x1b[?25h\x1b[?1049l"
-	beginFrame  = "\x1b[?2026h\x1b[H" // shown at once by terminals that can
+	beginFrame  = "\x1b[?2026h\x1b[H" // Synchronized output: the terminal shows the whole frame at once, if it supports that.
 	endFrame    = "\x1b[?2026l"
-	eraseLine   = "\x1b[K" // before the text: after a full line it would erase the last column
+	eraseLine   = "\x1b[K" // It precedes the text, because after a full line it would erase the last column.
 )
 
-// Top draws on a terminal until the user quits or ctx ends, and restores the terminal except for raw mode. An error of the first
-// request is returned; later ones are shown.
+// Top runs the live view of `mqedge top` until the user quits or ctx ends, and restores the terminal except for raw mode. An error of the
+// first request is returned; later errors are shown on the screen.
 func Top(ctx context.Context, o TopOptions) error {
 	t := &top{}
-	l := look{colour: o.Colour, keys: true, every: o.Interval}
-	asked := make(chan *top, 1) // the state after a request
-	var asking chan *top
+	settings := viewSettings{colour: o.Colour, showKeys: true, interval: o.Interval}
+	results := make(chan *top, 1)
+	var pending chan *top // Equal to results while a request is in flight, otherwise nil.
 	ctx, cancel := context.WithCancel(ctx)
-	defer func() { // quitting does not wait for an answer
+	defer func() { // Cancel a request in flight, so that quitting is quick.
 		cancel()
-		if asking != nil {
-			<-asking
+		if pending != nil {
+			<-pending
 		}
 	}()
-	ask := func(now top) {
-		asking = asked
+	// The request updates a copy of the state, so that t can be drawn meanwhile.
+	startRefresh := func(state top) {
+		pending = results
 		go func() {
-			_ = now.ask(ctx, o.Client) // now.err has the error
-			asked <- &now
+			_ = state.refresh(ctx, o.Client) // The error is also in state.err.
+			results <- &state
 		}()
 	}
-	for ask(*t); asking != nil; {
+	// Wait for the first response before switching screens.
+	startRefresh(*t)
+	for pending != nil {
 		select {
 		case key, open := <-o.Keys:
-			if !open || !l.press(key, 0) {
+			if !open || !settings.handleKeys(key, 0) {
 				return nil
 			}
-		case t = <-asking:
-			asking = nil
+		case t = <-pending:
+			pending = nil
 		}
 	}
 	if t.err != nil {
@@ -70,12 +73,12 @@ func Top(ctx context.Context, o TopOptions) error {
 		return err
 	}
 	defer io.WriteString(o.Out, leaveScreen)
-	next := time.NewTimer(o.Interval)
-	defer next.Stop()
-	clock := time.NewTicker(time.Second) // for how long there has been no answer
+	refreshTimer := time.NewTimer(o.Interval)
+	defer refreshTimer.Stop()
+	clock := time.NewTicker(time.Second) // It updates the clock, and the time in "NO ANSWER for …".
 	defer clock.Stop()
 	for {
-		maxScroll, err := draw(o, t, l)
+		maxScroll, err := draw(o, t, settings)
 		if err != nil {
 			return err
 		}
@@ -83,31 +86,31 @@ func Top(ctx context.Context, o TopOptions) error {
 		case <-ctx.Done():
 			return nil
 		case key, open := <-o.Keys:
-			if !open || !l.press(key, maxScroll) {
+			if !open || !settings.handleKeys(key, maxScroll) {
 				return nil
 			}
 		case <-o.Resized:
 		case <-clock.C:
-		case <-next.C:
-			ask(*t)
-		case t = <-asking:
-			asking = nil
-			next.Reset(o.Interval)
+		case <-refreshTimer.C:
+			startRefresh(*t)
+		case t = <-pending:
+			pending = nil
+			refreshTimer.Reset(o.Interval)
 		}
 	}
 }
 
-func draw(o TopOptions, t *top, l look) (maxScroll int, err error) {
-	l.width, l.height = o.Size()
-	lines, maxScroll := t.screen(l, time.Now())
+func draw(o TopOptions, t *top, settings viewSettings) (maxScroll int, err error) {
+	settings.width, settings.height = o.Size()
+	lines, maxScroll := t.screen(settings, time.Now())
 	_, err = io.WriteString(o.Out, beginFrame+eraseLine+strings.Join(lines, "\r\n"+eraseLine)+endFrame)
 	return maxScroll, err
 }
 
-// press handles keys, of which several may come at once. It returns false when the user quits.
-func (l *look) press(keys []byte, maxScroll int) bool {
+// handleKeys applies the terminal's input, which may hold several keys. It returns false when the user quits.
+func (v *viewSettings) handleKeys(keys []byte, maxScroll int) (keepRunning bool) {
 	const page = 10
-	l.scroll = min(l.scroll, maxScroll)
+	v.scroll = min(v.scroll, maxScroll)
 	for text := string(keys); text != ""; {
 		known := false
 		for key, move := range map[string]int{
@@ -115,7 +118,7 @@ func (l *look) press(keys []byte, maxScroll int) bool {
 			"\x1b[H": -maxScroll, "\x1b[F": maxScroll, "g": -maxScroll, "G": maxScroll,
 		} {
 			if rest, found := strings.CutPrefix(text, key); found {
-				l.scroll = min(max(l.scroll+move, 0), maxScroll)
+				v.scroll = min(max(v.scroll+move, 0), maxScroll)
 				text, known = rest, true
 				break
 			}
@@ -127,12 +130,12 @@ func (l *look) press(keys []byte, maxScroll int) bool {
 		case 'q', 'Q', 3, 4: // Ctrl-C, Ctrl-D
 			return false
 		case 's':
-			l.order = (l.order + 1) % orders
+			v.order = (v.order + 1) % numOrders
 		case 'r':
-			l.reverse = !l.reverse
+			v.reverse = !v.reverse
 		case 'p':
-			l.problems = !l.problems
-		case 0x1b: // an escape sequence without a meaning here
+			v.problemsOnly = !v.problemsOnly
+		case 0x1b: // An unknown escape sequence. Drop the rest of the input.
 			return true
 		}
 		text = text[1:]
@@ -145,22 +148,22 @@ func TopOnce(ctx context.Context, o TopOptions, width int) error {
 	if width <= 0 {
 		width = defaultWidth
 	}
-	t, err := askTwice(ctx, o)
+	t, err := refreshTwice(ctx, o)
 	if err != nil {
 		return err
 	}
-	lines, _ := t.screen(look{width: width, colour: o.Colour}, time.Now())
+	lines, _ := t.screen(viewSettings{width: width, colour: o.Colour}, time.Now())
 	_, err = io.WriteString(o.Out, strings.Join(lines, "\n")+"\n")
 	return err
 }
 
-func askTwice(ctx context.Context, o TopOptions) (*top, error) {
+func refreshTwice(ctx context.Context, o TopOptions) (*top, error) {
 	t := &top{}
-	if err := t.ask(ctx, o.Client); err != nil {
+	if err := t.refresh(ctx, o.Client); err != nil {
 		return nil, err
 	}
 	if !beat.Sleep(ctx, o.Interval) {
 		return nil, ctx.Err()
 	}
-	return t, t.ask(ctx, o.Client)
+	return t, t.refresh(ctx, o.Client)
 }

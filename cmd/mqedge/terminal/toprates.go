@@ -2,6 +2,7 @@ package terminal
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/edge/journal"
 )
 
-// TopReport is what top knows of a moment, for scripts. Rates are per second; those that are not known are nil.
+// TopReport is a snapshot of `mqedge top` for scripts. Rates are per second; those that are not known are nil.
 type TopReport struct {
 	Time      time.Time       `json:"time"`
 	Ready     bool            `json:"ready"`
@@ -19,7 +20,7 @@ type TopReport struct {
 	Events    []journal.Event `json:"events"` // the oldest first
 }
 
-// ListenerRates are those of a listener.
+// ListenerRates is a listener's entry in a TopReport.
 type ListenerRates struct {
 	Name        string   `json:"name"`
 	Active      int      `json:"active"`
@@ -31,14 +32,14 @@ type ListenerRates struct {
 	BytesOut    *float64 `json:"bytes_out_per_second"`
 }
 
-// UpstreamRates are those of an upstream.
+// UpstreamRates is an upstream's entry in a TopReport.
 type UpstreamRates struct {
 	Name      string          `json:"name"`
 	Endpoints []EndpointRates `json:"endpoints"` // the worst first
 	Hooks     []HookRates     `json:"hooks"`
 }
 
-// EndpointRates are those of an endpoint. For gRPC they are about calls, else about connections.
+// EndpointRates counts an endpoint's calls if it serves gRPC, and otherwise its connections.
 type EndpointRates struct {
 	Address  string   `json:"address"`
 	Name     string   `json:"name,omitempty"`
@@ -48,10 +49,10 @@ type EndpointRates struct {
 	Active   int64    `json:"active"`
 	New      *float64 `json:"new_per_second"`
 	Failures uint64   `json:"failures_total"`
-	Answer   float64  `json:"answer_seconds"` // 0 if it is not known
+	Answer   float64  `json:"answer_seconds"` // The response time for CONNECT or for calls, or 0 if unknown.
 }
 
-// HookRates are those of a hook of EMQX.
+// HookRates describes the calls of one EMQX hook.
 type HookRates struct {
 	Name  string   `json:"name"`
 	Calls *float64 `json:"calls_per_second"`
@@ -60,7 +61,7 @@ type HookRates struct {
 
 // TopRates makes two requests, an interval apart, and returns what the screen of top shows.
 func TopRates(ctx context.Context, o TopOptions) (TopReport, error) {
-	t, err := askTwice(ctx, o)
+	t, err := refreshTwice(ctx, o)
 	if err != nil {
 		return TopReport{}, err
 	}
@@ -80,12 +81,15 @@ func (t *top) report() TopReport {
 	}
 	for _, u := range s.Upstreams {
 		rates := UpstreamRates{Name: u.Name, Endpoints: []EndpointRates{}, Hooks: []HookRates{}}
-		for _, alone := range t.inOrder(u, slices.Collect(slices.Chunk(admin.Node(u.Endpoints), 1)), byState, false) {
-			e := alone[0]
+		// sortNodes takes nodes, so each endpoint becomes a node of its own.
+		singles := slices.Collect(slices.Chunk(admin.Node(u.Endpoints), 1))
+		const reverse = false
+		for _, single := range t.sortNodes(u, singles, byState, reverse) {
+			e := single[0]
 			seconds, _ := e.Responses()
 			rates.Endpoints = append(rates.Endpoints, EndpointRates{
 				Address: e.Address, Name: e.Name, Node: e.Node, State: e.TopLabel(), Reason: e.Reason,
-				Active: load(e), New: orNull(t.rate(endpointKey(u, e))), Failures: failures(e), Answer: seconds,
+				Active: activeCount(e), New: orNull(t.rate(endpointKey(u, e))), Failures: failures(e), Answer: seconds,
 			})
 		}
 		if u.ExHook != nil {
@@ -100,7 +104,7 @@ func (t *top) report() TopReport {
 
 // orNull returns nil for NaN, which JSON does not have.
 func orNull(v float64) *float64 {
-	if v != v {
+	if math.IsNaN(v) {
 		return nil
 	}
 	return &v

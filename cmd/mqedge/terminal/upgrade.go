@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	upgradeInterval = 250 * time.Millisecond // between two requests for the progress of an upgrade
-	upgradeSilence  = 15 * time.Second       // without an answer, until the client gives up
-	upgradeShown    = 24 * time.Hour         // from its end, or until no connection drains any more
+	upgradePollInterval    = 250 * time.Millisecond
+	upgradeResponseTimeout = 15 * time.Second // The command gives up after this long without a response.
+	upgradeShownFor        = 24 * time.Hour   // How long the status shows a finished upgrade, unless connections are still draining.
 )
 
 // Upgraded is the result of an upgrade that has succeeded.
@@ -25,7 +25,8 @@ type Upgraded struct {
 	Before, After admin.Version
 }
 
-// Serving says which program serves now, and whether that is another version. With containers, an upgrade may also be the way back.
+// Serving says which program serves now, and which version it has replaced. That version may be newer, because an upgrade can be a
+// rollback.
 func (u Upgraded) Serving() string {
 	text := "mqedge " + u.After.Version
 	if u.After.Program != "" {
@@ -37,79 +38,89 @@ func (u Upgraded) Serving() string {
 	return admin.Printable(text + " has replaced " + u.Before.Version)
 }
 
-// Upgrade makes the process start its program again and pass its connections on. It calls progress with each new text about that, waits
-// until the handover has ended, and returns the result. After an error the old process continues, unless the error says otherwise.
-// Unless it is nil, next is a client of the address that the new process has if the upgrade changes admin.bind.
-func Upgrade(ctx context.Context, c, next *admin.Client, progress func(text string)) (Upgraded, error) {
-	before, err := c.Status(ctx)
+// Upgrade tells a running mqedge to start a new process and hand its connections over. It waits for the result, and calls progress whenever
+// the progress text changes. After an error the old process continues, unless the error says otherwise.
+//
+// If the upgrade changes admin.bind, the new process responds at another address. newAddrClient is a client for that address, or nil.
+func Upgrade(ctx context.Context, c, newAddrClient *admin.Client, progress func(text string)) (Upgraded, error) {
+	initial, err := c.Status(ctx)
 	if err != nil {
 		return Upgraded{}, err
 	}
-	if next != nil && isTaken(ctx, next.Addr()) {
-		next = nil // The address is the present one, or belongs to another process.
+	if newAddrClient != nil && isAddressInUse(ctx, newAddrClient.Addr()) {
+		newAddrClient = nil // The address is the present one, or belongs to another process.
 	}
 	if err := c.Upgrade(ctx); err != nil {
 		return Upgraded{}, err
 	}
-	return awaitUpgrade(ctx, c, next, before, progress)
+	return awaitUpgrade(ctx, c, newAddrClient, initial, progress)
 }
 
-// isTaken reports whether anything responds at an address. It sends no token there.
-func isTaken(ctx context.Context, addr string) bool {
+// isAddressInUse reports whether anything responds at an address. It sends no token there.
+func isAddressInUse(ctx context.Context, addr string) bool {
 	_, unanswered := errors.AsType[*admin.UnansweredError](admin.NewClient(addr).Live(ctx))
 	return !unanswered
 }
 
-// statusInUpgrade returns the status at c, or else that at next if it reports an upgrade since before. Any other status is another edge's.
-func statusInUpgrade(ctx context.Context, c, next *admin.Client, before admin.Status) (admin.Status, error) {
+// statusInUpgrade requests the status from the old admin address, or else from the new one. A response from the new address counts only if
+// it reports an upgrade that is newer than the initial status. Otherwise it comes from another edge.
+func statusInUpgrade(ctx context.Context, c, newAddrClient *admin.Client, initial admin.Status) (admin.Status, error) {
 	s, err := c.Status(ctx)
-	if err == nil || next == nil {
+	if err == nil || newAddrClient == nil {
 		return s, err
 	}
-	if s, err := next.Status(ctx); err == nil && s.Upgrade != nil && s.Upgrade.At.After(before.Time) {
+	if s, err := newAddrClient.Status(ctx); err == nil && s.Upgrade != nil && s.Upgrade.At.After(initial.Time) {
 		return s, nil
 	}
 	return admin.Status{}, err
 }
 
-// awaitUpgrade asks until the upgrade has ended. The answers come from the old process at first, then from the new one.
-func awaitUpgrade(ctx context.Context, c, next *admin.Client, before admin.Status, progress func(text string)) (Upgraded, error) {
-	latest, answered := "", time.Now()
+// awaitUpgrade polls until the upgrade has ended. The responses come from the old process at first, then from the new one.
+func awaitUpgrade(ctx context.Context, c, newAddrClient *admin.Client, initial admin.Status, progress func(text string)) (Upgraded, error) {
+	lastText, lastResponse := "", time.Now()
 	for {
-		if !beat.Sleep(ctx, upgradeInterval) {
+		if !beat.Sleep(ctx, upgradePollInterval) {
 			return Upgraded{}, errors.New("the upgrade continues, and mqedge status shows its result")
 		}
-		s, err := statusInUpgrade(ctx, c, next, before)
+		s, err := statusInUpgrade(ctx, c, newAddrClient, initial)
 		if err != nil {
-			if ctx.Err() == nil && time.Since(answered) > upgradeSilence {
+			if ctx.Err() == nil && time.Since(lastResponse) > upgradeResponseTimeout {
 				// The error is not wrapped, because the command would then suggest other ways to begin the upgrade.
 				return Upgraded{}, fmt.Errorf("the result of the upgrade is unknown; see the log, or mqedge status if admin.bind has changed: %v", err)
 			}
 			continue
 		}
-		answered = time.Now()
+		lastResponse = time.Now()
 		r := s.Upgrade
+		isNewProcess := !s.Version.Started.Equal(initial.Version.Started)
+		isEarlierUpgrade := r != nil && initial.Upgrade != nil && r.At.Equal(initial.Upgrade.At)
 		switch {
-		case r == nil && !s.Version.Started.Equal(before.Version.Started):
+		case r == nil && isNewProcess: // The new process runs a version that reports no upgrades.
 			text := fmt.Sprintf("upgraded: mqedge %s is serving; the old process drains its connections, because this version cannot take them over", admin.Printable(s.Version.Version))
-			return Upgraded{Text: text, Before: before.Version, After: s.Version}, nil
-		case r == nil || before.Upgrade != nil && r.At.Equal(before.Upgrade.At):
-			continue // it has not begun
+			return Upgraded{Text: text, Before: initial.Version, After: s.Version}, nil
+		case r == nil || isEarlierUpgrade:
+			continue // This upgrade has not begun.
 		case r.State == upgrade.Failed:
 			return Upgraded{}, errors.New("the upgrade failed: " + admin.PrintableLines(r.Error))
 		case r.State == upgrade.Done:
-			return Upgraded{Text: "upgraded" + handedOver(r), Before: before.Version, After: s.Version}, nil
+			return Upgraded{Text: "upgraded" + handedOver(r), Before: initial.Version, After: s.Version}, nil
 		}
-		if text := upgradeText(r, s.Time); text != latest {
-			latest = text
+		if text := upgradeText(r, s.Time); text != lastText {
+			lastText = text
 			progress(text)
 		}
 	}
 }
 
-// latestUpgrade returns the upgrade that the status shows, or nil. One that has failed is in the list of problems, if there is a list.
+// latestUpgrade returns the upgrade to show in the heading of the status, or nil.
 func latestUpgrade(s admin.Status) *upgrade.Report {
-	if r := s.Upgrade; r != nil && (r.State != upgrade.Failed || s.Attention == nil) && (r.Draining > 0 || s.Time.Sub(r.At) < upgradeShown) {
+	r := s.Upgrade
+	if r == nil {
+		return nil
+	}
+	isListedAsProblem := r.State == upgrade.Failed && s.Attention != nil // Older edges send no list of problems.
+	isRecent := s.Time.Sub(r.At) < upgradeShownFor
+	if !isListedAsProblem && (r.Draining > 0 || isRecent) {
 		return r
 	}
 	return nil
@@ -143,7 +154,7 @@ func handedOver(r *upgrade.Report) string {
 	return text
 }
 
-// successorText describes a process that waits in another container.
+// successorText describes a process in another container that waits to take over this edge's connections.
 func successorText(p container.Process, newest bool, now time.Time) string {
 	text := fmt.Sprintf("mqedge %s has been waiting in another container for %s", p.Version, age(now.Sub(p.Started)))
 	if newest {

@@ -68,7 +68,7 @@ func TestAnotherEdgeAtTheNextAddressIsNotTakenForTheNewProcess(t *testing.T) {
 		if _, err := statusInUpgrade(t.Context(), gone, admin.NewClient(addr), admin.Status{Time: noon}); err == nil {
 			t.Errorf("%s: its status was accepted", name)
 		}
-		if !isTaken(t.Context(), addr) {
+		if !isAddressInUse(t.Context(), addr) {
 			t.Errorf("%s: its address counts as free", name)
 		}
 	}
