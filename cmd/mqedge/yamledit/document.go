@@ -113,31 +113,32 @@ func (d *document) endOfEntries(n *yaml.Node) int {
 	return d.end(n.Content[len(n.Content)-1])
 }
 
-// endOfBlock returns the offset after the last line of a section or a list. That includes the comments that directly follow it at its depth,
-// and all deeper ones, which may be keys of its last entry.
+// endOfBlock returns the offset after the last line of a section or a list whose entries are indented by depth. The block includes the
+// comments that directly follow it at that depth. It also includes deeper comments, which may be commented-out keys of its last entry.
 func (d *document) endOfBlock(n *yaml.Node, depth int) int {
 	start := d.start(n)
-	at, end := start, start
-	hasLeft := false // A comment has begun that belongs to what follows.
+	lineStart, blockEnd := start, start
+	inOutsideComment := false // The current comment lines belong to what follows the block.
 	for line := range strings.Lines(d.text[start:]) {
 		content := strings.TrimSpace(line)
 		lineDepth := len(line) - len(strings.TrimLeft(line, " "))
 		isNextKey := n.Kind == yaml.SequenceNode && lineDepth == depth && !strings.HasPrefix(content, "-")
 		isOutside := lineDepth < depth || isNextKey || content == "..."
 		isComment := strings.HasPrefix(content, "#")
-		isSetApart := end < at && lineDepth == depth
+		followsGap := blockEnd < lineStart // The previous line is blank, or a comment outside the block.
+		isFirstLine := lineStart == start  // It is cut off at start, so its lineDepth is wrong.
 		switch {
 		case content == "":
-		case isComment && (hasLeft || isOutside || isSetApart):
-			hasLeft = true
-		case isOutside && at > start:
-			return end
+		case isComment && (inOutsideComment || isOutside || followsGap && lineDepth == depth):
+			inOutsideComment = true
+		case isOutside && !isFirstLine:
+			return blockEnd
 		default:
-			end, hasLeft = at+len(line), false
+			blockEnd, inOutsideComment = lineStart+len(line), false
 		}
-		at += len(line)
+		lineStart += len(line)
 	}
-	return end
+	return blockEnd
 }
 
 func (d *document) skip(at int, prefix *regexp.Regexp) int {

@@ -11,7 +11,7 @@ import (
 
 const mergeKey = "<<"
 
-// flatDocument has every scalar of a document by its path. Sections, lists and null are empty.
+// flatDocument has every value of a document by its path, so that [Apply] can verify an edit. Sections, lists and null map to "".
 type flatDocument map[string]string
 
 // pathSeparator cannot occur in a key.
@@ -28,8 +28,8 @@ func (f flatDocument) add(path string, n *yaml.Node) {
 	if isNull(n) {
 		f[path] = ""
 	}
-	for key, route := range children(n) {
-		f.add(path+key+pathSeparator, route[len(route)-1])
+	for key, chain := range children(n) {
+		f.add(path+key+pathSeparator, chain[len(chain)-1])
 	}
 }
 
@@ -43,31 +43,31 @@ func (f flatDocument) set(keys []string, value *yaml.Node) {
 	f.add(path, value)
 }
 
-// children returns the route to each value of a section or a list. A route ends with the value, and begins with the sections from which
-// a merge key has brought it in.
+// children returns a chain of nodes for each value of a section or a list. A chain ends with the value, and begins with the sections from
+// which a merge key has brought it in.
 func children(n *yaml.Node) map[string][]*yaml.Node {
-	routes := make(map[string][]*yaml.Node)
+	chains := make(map[string][]*yaml.Node)
 	if n.Kind == yaml.SequenceNode {
 		for i, item := range n.Content {
-			routes[strconv.Itoa(i)] = []*yaml.Node{resolve(item)}
+			chains[strconv.Itoa(i)] = []*yaml.Node{resolve(item)}
 		}
-		return routes
+		return chains
 	}
 	for pair := range slices.Chunk(n.Content, 2) {
 		key, value := resolve(pair[0]).Value, resolve(pair[1])
 		if key != mergeKey {
-			routes[key] = []*yaml.Node{value}
+			chains[key] = []*yaml.Node{value}
 			continue
 		}
 		for _, source := range mergeSources(value) {
-			for key, route := range children(source) {
-				if routes[key] == nil {
-					routes[key] = append([]*yaml.Node{source}, route...)
+			for key, chain := range children(source) {
+				if chains[key] == nil {
+					chains[key] = append([]*yaml.Node{source}, chain...)
 				}
 			}
 		}
 	}
-	return routes
+	return chains
 }
 
 func mergeSources(value *yaml.Node) (sources []*yaml.Node) {
@@ -84,11 +84,11 @@ func mergeSources(value *yaml.Node) (sources []*yaml.Node) {
 func walk(root *yaml.Node, path []string) (visited []*yaml.Node, missing []string) {
 	visited = []*yaml.Node{root}
 	for i, key := range path {
-		route, exists := children(visited[len(visited)-1])[key]
+		chain, exists := children(visited[len(visited)-1])[key]
 		if !exists {
 			return visited, path[i:]
 		}
-		visited = append(visited, route...)
+		visited = append(visited, chain...)
 	}
 	return visited, nil
 }
