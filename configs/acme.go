@@ -35,8 +35,8 @@ const (
 	HTTP01    = "http-01"
 )
 
-// Challenges returns the kinds of challenges that the listeners can answer, by the ports at which authorities ask. The ports of containers
-// and behind a router may differ.
+// Challenges returns the challenge types that the listeners can answer on ports 443 and 80, where CAs validate. A container or a router
+// may forward these ports to others, so a type that is not listed may still work.
 func (c *Config) Challenges() []string {
 	var all []string
 	for _, name := range sorted(c.Listeners) {
@@ -44,7 +44,7 @@ func (c *Config) Challenges() []string {
 		for _, text := range l.Bind {
 			address, err := splitAddress(text)
 			switch {
-			case err != nil || len(l.Allow) > 0 || l.AllowFile != "": // authorities ask from anywhere
+			case err != nil || len(l.Allow) > 0 || l.AllowFile != "": // A CA may connect from any address.
 			case address.port == 443 && l.TLS != nil:
 				all = append(all, TLSALPN01)
 			case address.port == 80 && (l.Protocol == "auto" || l.Protocol == "http" && l.TLS == nil):
@@ -56,9 +56,9 @@ func (c *Config) Challenges() []string {
 	return slices.Compact(all)
 }
 
-func (c *checker) acme(a *ACME, path string) {
+func (c *checker) checkACME(a *ACME, path string) {
 	if a.CAFile != "" {
-		c.serverCAs(a.CAFile, path+".ca_file")
+		c.checkServerCAs(a.CAFile, path+".ca_file")
 	}
 	if x := a.ExternalAccount; x != nil && !c.failed(path+".external_account.mac_key") {
 		if _, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(x.MACKey, "=")); err != nil {
@@ -83,7 +83,7 @@ func (c *checker) acme(a *ACME, path string) {
 	}
 }
 
-// checkCertificateName returns the name of a host in lower case. A CA issues certificates for nothing else without a record in the DNS.
+// checkCertificateName accepts only a fully qualified host name, and returns it in lower case.
 func checkCertificateName(text string) (string, error) {
 	name := strings.ToLower(text)
 	_, notIP := netip.ParseAddr(text)

@@ -8,13 +8,13 @@ import (
 	"github.com/mqedge/mqedge/certs"
 )
 
-// hiddenACMENames warns of each file that clients get instead of the automatic certificate. Operators who add tls.acme usually stop renewing
-// such a file. It is no error, because the file is needed until the CA has issued the certificate.
-func (c *checker) hiddenACMENames(t *TLS, path string) {
+// checkHiddenACMENames warns of each file that clients get instead of the automatic certificate. Operators who add tls.acme usually stop
+// renewing such a file. It is no error, because the file is needed until the CA has issued the certificate.
+func (c *checker) checkHiddenACMENames(t *TLS, path string) {
 	for i, file := range t.Certificates {
 		chain, err := certs.ReadCertificates(file.CertFile)
 		if err != nil {
-			continue // keyPair has reported it.
+			continue // checkKeyPair has reported it.
 		}
 		name, clients := t.ACME.hiddenBy(chain[0], i == 0)
 		if name == "" {
@@ -29,10 +29,11 @@ func (c *checker) hiddenACMENames(t *TLS, path string) {
 // hiddenBy returns the first name for which a file's certificate takes precedence, and describes the clients that get it. The name is empty
 // if there is none. isDefault is true for a listener's first file.
 func (a *ACME) hiddenBy(leaf *x509.Certificate, isDefault bool) (name, clients string) {
-	hasPreferredKey := strings.HasPrefix(a.KeyType, "ecdsa") && leaf.PublicKeyAlgorithm != x509.ECDSA
+	// If both certificates have the name, clients that support ECDSA get the one with an ECDSA key.
+	onlyACMEHasECDSA := strings.HasPrefix(a.KeyType, "ecdsa") && leaf.PublicKeyAlgorithm != x509.ECDSA
 	for _, name := range a.Names {
 		switch exactly, byWildcard := certs.Covers(leaf, name); {
-		case exactly && hasPreferredKey:
+		case exactly && onlyACMEHasECDSA:
 			return name, "clients that do not support ECDSA"
 		case exactly:
 			return name, "clients"

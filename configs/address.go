@@ -169,8 +169,8 @@ func (a hostPort) overlaps(b hostPort) bool {
 	return a.covers(b) || b.covers(a)
 }
 
-// covers reports whether a listener on a receives connections to b. An empty host and [::] include both families; 0.0.0.0 and [::] exclude
-// each other, though neither receives all connections to the other.
+// covers reports whether a listener on a receives connections to b. An empty host and [::] include both IP families. 0.0.0.0
+// includes only IPv4, but also counts as covering [::], because the two binds conflict.
 func (a hostPort) covers(b hostPort) bool {
 	switch {
 	case a.host == "" || a.ip == netip.IPv6Unspecified():

@@ -33,7 +33,7 @@ func (a *aliases) resolve(n *yaml.Node) bool {
 			child = child.Alias
 			n.Content[i] = child
 			if size, seen := a.size[child]; seen && size == 0 {
-				a.add(at, "", fmt.Sprintf("alias *%s is used inside its own anchor &%s: remove one of them", name, name), false)
+				a.add(at, "", fmt.Sprintf("alias *%s is used inside its own anchor &%s: remove one of them", name, name), asError)
 				return false
 			}
 		}
@@ -42,7 +42,7 @@ func (a *aliases) resolve(n *yaml.Node) bool {
 		}
 		total += a.size[child]
 		if total > a.limit {
-			a.add(at, "", fmt.Sprintf("aliases expand to more than %d values here: use fewer aliases", maxExpansion), false)
+			a.add(at, "", fmt.Sprintf("aliases expand to more than %d values here: use fewer aliases", maxExpansion), asError)
 			return false
 		}
 	}

@@ -8,80 +8,84 @@ import (
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
-// callWay is a listener or a route that sends gRPC calls to an upstream.
-type callWay struct {
+// grpcRoute is a route that sends gRPC calls to an upstream. A listener's upstream key counts as a route too.
+type grpcRoute struct {
 	listener *Listener
-	route    *Route // It is empty for the listener's own upstream.
-	at       string // the place in the configuration
+	route    *Route // The zero Route for a listener's upstream key.
+	at       string // The key path of the route, or else of the listener.
 }
 
-// OwnCalls returns for each upstream of gRPC calls what request_headers and add_path mean for calls without a client. They get each
-// header that has no variable, from the first listener or route that sets it, and the prefix if all routes agree on it.
+// OwnCalls returns, by upstream, the headers and the path prefix for the gRPC calls that mqedge makes itself, such as health checks.
+// These calls take no route, but the server may still need what the routes add, such as a token. So they get the request_headers that
+// contain no variables; if values conflict, the first listener or route wins. They get a path prefix if all routes have the same add_path.
 func (c *Config) OwnCalls() map[string]forwarded.Calls {
 	all := map[string]forwarded.Calls{}
-	for upstream, ways := range c.callWays() {
-		all[upstream] = ownCalls(ways)
+	for upstream, routes := range c.grpcRoutes() {
+		all[upstream] = ownCalls(routes)
 	}
 	return all
 }
 
-// callWays returns the ways to each upstream, ordered by the names of the listeners and then as they are tried.
-func (c *Config) callWays() map[string][]callWay {
-	ways := map[string][]callWay{}
+// grpcRoutes returns the routes to each upstream, ordered by listener name and then in matching order.
+func (c *Config) grpcRoutes() map[string][]grpcRoute {
+	routes := map[string][]grpcRoute{}
 	for _, name := range sorted(c.Listeners) {
 		l, at := c.Listeners[name], namePath("listeners", name)
 		protocols := l.Protocols()
 		for i := range l.Routes {
 			if r := &l.Routes[i]; r.Upstream != "" && protocols[r.Upstream] == "grpc" {
-				ways[r.Upstream] = append(ways[r.Upstream], callWay{l, r, fmt.Sprintf("%s.routes[%d]", at, i)})
+				routes[r.Upstream] = append(routes[r.Upstream], grpcRoute{listener: l, route: r, at: fmt.Sprintf("%s.routes[%d]", at, i)})
 			}
 		}
 		if l.Upstream != "" && l.Protocol == "grpc" {
-			ways[l.Upstream] = append(ways[l.Upstream], callWay{l, new(Route), at})
+			routes[l.Upstream] = append(routes[l.Upstream], grpcRoute{listener: l, route: new(Route), at: at})
 		}
 	}
-	return ways
+	return routes
 }
 
-func ownCalls(ways []callWay) forwarded.Calls {
-	calls := forwarded.Calls{AddPath: ways[0].prefix()}
-	uses := map[forwarded.Edit]int{}
-	for _, w := range ways {
-		if w.prefix() != calls.AddPath {
+func ownCalls(routes []grpcRoute) forwarded.Calls {
+	calls := forwarded.Calls{AddPath: routes[0].prefix()}
+	routeCounts := map[forwarded.Edit]int{}
+	for _, g := range routes {
+		if g.prefix() != calls.AddPath {
 			calls.AddPath = ""
 		}
-		for _, rule := range w.rules() {
+		for _, rule := range g.rules() {
 			edit, constant := rule.Constant()
 			if !constant || edit.Value == "" || edit.IsHost() {
 				continue
 			}
 			edit.Name = strings.ToLower(edit.Name)
-			if uses[edit]++; !calls.Own.Replace(edit.Name) {
+			routeCounts[edit]++
+			if alreadySet := calls.Own.Replace(edit.Name); !alreadySet { // Replace only tests whether the list has this header.
 				calls.Own = append(calls.Own, edit)
 			}
 		}
 	}
-	calls.Common = slices.DeleteFunc(slices.Clone(calls.Own), func(e forwarded.Edit) bool { return uses[e] < len(ways) })
+	// Own, for mqedge's own calls, has the headers that any route sets. Common, for EMQX's hook calls, has those that every route sets.
+	calls.Common = slices.DeleteFunc(slices.Clone(calls.Own), func(e forwarded.Edit) bool { return routeCounts[e] < len(routes) })
 	return calls
 }
 
-func (w callWay) rules() []forwarded.Rule {
-	rules, _ := forwarded.ParseRules(w.listener.RequestHeaders, w.route.RequestHeaders) // The checks of these keys report errors.
+func (g grpcRoute) rules() []forwarded.Rule {
+	rules, _ := forwarded.ParseRules(g.listener.RequestHeaders, g.route.RequestHeaders) // The checks of these keys report errors.
 	return rules
 }
 
-// prefix returns what is put in front of every method. With strip_path, add_path only replaces the names of some services.
-func (w callWay) prefix() string {
-	if w.route.StripPath {
+// prefix returns what the route puts in front of a call's unchanged path. With strip_path there is no such prefix, because add_path
+// then replaces a part of the path.
+func (g grpcRoute) prefix() string {
+	if g.route.StripPath {
 		return ""
 	}
-	return strings.TrimSuffix(w.route.AddPath, "/")
+	return strings.TrimSuffix(g.route.AddPath, "/")
 }
 
-// headerPath returns the place of a header in the configuration.
-func (w callWay) headerPath(name string) string {
-	at := w.at
-	if _, own := w.route.RequestHeaders[name]; !own {
+// headerPath returns the key path of a header: in the route if the route sets it, or else in the listener.
+func (g grpcRoute) headerPath(name string) string {
+	at := g.at
+	if _, setByRoute := g.route.RequestHeaders[name]; !setByRoute {
 		if i := strings.LastIndex(at, ".routes["); i >= 0 {
 			at = at[:i]
 		}
@@ -89,44 +93,44 @@ func (w callWay) headerPath(name string) string {
 	return namePath(at+".request_headers", name)
 }
 
-// hookWays checks the changes to the calls of each upstream with exhook, where mqedge makes some of the calls itself.
-func (c *checker) hookWays() {
-	all := c.cfg.callWays()
+// checkHookRoutes checks how routes rewrite the calls to hook servers (upstreams with exhook), which mqedge also calls itself.
+func (c *checker) checkHookRoutes() {
+	all := c.cfg.grpcRoutes()
 	for _, upstream := range sorted(all) {
 		if u := c.cfg.Upstreams[upstream]; u != nil && u.ExHook != nil {
-			c.hookPaths(upstream, all[upstream])
-			c.hookHeaders(all[upstream])
+			c.checkHookPaths(upstream, all[upstream])
+			c.checkHookHeaders(all[upstream])
 		}
 	}
 }
 
-func (c *checker) hookPaths(upstream string, ways []callWay) {
+func (c *checker) checkHookPaths(upstream string, routes []grpcRoute) {
 	namesHooks := func(path string) bool { return strings.HasPrefix(path, "/emqx.exhook.") }
-	for _, w := range ways {
-		other := slices.IndexFunc(ways, func(other callWay) bool { return other.prefix() != w.prefix() })
-		switch r := w.route; {
+	for _, g := range routes {
+		other := slices.IndexFunc(routes, func(other grpcRoute) bool { return other.prefix() != g.prefix() })
+		switch r := g.route; {
 		case r.StripPath && (r.AddPath != "" || slices.ContainsFunc(slices.Concat(r.Path, r.ExactPath), namesHooks)):
-			c.errorf(w.at+".strip_path", "upstreams.%s would not recognise these calls as hooks: remove strip_path; "+
+			c.errorf(g.at+".strip_path", "upstreams.%s would not recognise these calls as hooks: remove strip_path; "+
 				"add_path alone adds a prefix, and exhook.call_as changes the version", upstream)
-		case w.prefix() != "" && other >= 0:
-			c.errorf(w.at+".add_path", "all calls to a hook server need the same prefix, but %s sends calls to upstreams.%s without this one: "+
-				"use only routes with the same add_path for that upstream", ways[other].at, upstream)
+		case g.prefix() != "" && other >= 0:
+			c.errorf(g.at+".add_path", "all calls to a hook server need the same prefix, but %s sends calls to upstreams.%s without this one: "+
+				"use only routes with the same add_path for that upstream", routes[other].at, upstream)
 		}
 	}
 }
 
-func (c *checker) hookHeaders(ways []callWay) {
-	own, reported := ownCalls(ways).Own, map[string]bool{}
-	for _, w := range ways {
-		for _, rule := range w.rules() {
+func (c *checker) checkHookHeaders(routes []grpcRoute) {
+	ownCallHeaders, reported := ownCalls(routes).Own, map[string]bool{}
+	for _, g := range routes {
+		for _, rule := range g.rules() {
 			edit, constant := rule.Constant()
-			at, sent := w.headerPath(edit.Name), forwarded.Edit{Name: strings.ToLower(edit.Name), Value: edit.Value}
+			at, sent := g.headerPath(edit.Name), forwarded.Edit{Name: strings.ToLower(edit.Name), Value: edit.Value}
 			switch {
 			case reported[at] || edit.IsHost():
 			case !constant:
 				c.warnf(at, "mqedge's own calls to hook servers, such as OnProviderLoaded, have no client and so lack this header: "+
 					`write a value without variables, or set it to "" in the route of the hooks`)
-			case edit.Value != "" && !slices.Contains(own, sent):
+			case edit.Value != "" && !slices.Contains(ownCallHeaders, sent):
 				c.warnf(at, "mqedge's own calls to hook servers, such as OnProviderLoaded, use the value of an earlier listener or route: "+
 					"write the same value in each")
 			}

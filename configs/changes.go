@@ -21,7 +21,7 @@ func Changes(previous, next *Config) []string {
 
 type comparison struct{ lines []string }
 
-func (c *comparison) note(key, format string, args ...any) {
+func (c *comparison) addLine(key, format string, args ...any) {
 	c.lines = append(c.lines, key+": "+fmt.Sprintf(format, args...))
 }
 
@@ -31,9 +31,9 @@ func (c *comparison) values(key string, before, after reflect.Value, tag reflect
 	switch {
 	case !before.IsValid() && !after.IsValid():
 	case !before.IsValid():
-		c.note(key, "added")
+		c.addLine(key, "added")
 	case !after.IsValid():
-		c.note(key, "removed")
+		c.addLine(key, "removed")
 	case reflect.DeepEqual(before.Interface(), after.Interface()):
 	case before.Kind() == reflect.Map:
 		names := stringMap(before)
@@ -42,9 +42,9 @@ func (c *comparison) values(key string, before, after reflect.Value, tag reflect
 			c.values(key+"."+name, before.MapIndex(reflect.ValueOf(name)), after.MapIndex(reflect.ValueOf(name)), tag)
 		}
 	case isSecret(tag):
-		c.note(key, "changed (the value is not shown)")
+		c.addLine(key, "changed (the value is not shown)")
 	case isScalar(before.Type()):
-		c.note(key, "changed from %s to %s", summary(before, tag), summary(after, tag))
+		c.addLine(key, "changed from %s to %s", summary(before, tag), summary(after, tag))
 	case before.Kind() == reflect.Slice:
 		c.lists(key, before, after, tag)
 	default:
@@ -62,9 +62,9 @@ func (c *comparison) field(key string, before, after reflect.Value, f field) {
 	case wasWritten == isWritten || !from.Equal(to):
 		c.values(key, from, to, f.tag)
 	case isWritten:
-		c.note(key, "added")
+		c.addLine(key, "added")
 	default:
-		c.note(key, "removed")
+		c.addLine(key, "removed")
 	}
 }
 
@@ -73,7 +73,7 @@ func (c *comparison) lists(key string, before, after reflect.Value, tag reflect.
 	switch {
 	case len(removed) == 0 && len(added) == 0:
 		if before.Len() > 0 { // Otherwise an empty list has replaced a missing one.
-			c.note(key, "changed the order")
+			c.addLine(key, "changed the order")
 		}
 	case before.Len() == after.Len() && slices.Equal(removed, added) && !isScalar(before.Type().Elem()): // The items were edited in place.
 		for i := range before.Len() {
@@ -92,9 +92,9 @@ func (c *comparison) items(key, verb string, list reflect.Value, indexes []int, 
 	}
 	switch others := len(indexes) - len(texts); {
 	case others > 0:
-		c.note(key, "%s %s and %d more", verb, strings.Join(texts, ", "), others)
+		c.addLine(key, "%s %s and %d more", verb, strings.Join(texts, ", "), others)
 	case len(texts) > 0:
-		c.note(key, "%s %s", verb, strings.Join(texts, ", "))
+		c.addLine(key, "%s %s", verb, strings.Join(texts, ", "))
 	}
 }
 
@@ -116,7 +116,7 @@ func missingFrom(other, list reflect.Value) (indexes []int) {
 // summary returns a value for people to read.
 func summary(v reflect.Value, tag reflect.StructTag) string { return inline(v, tag, false) }
 
-// inline returns a value on one line, without the keys that are unset. Only a complete one has secrets and the keys that have their default.
+// inline returns a value on one line, without unset keys. Unless complete is true, it also hides secrets and omits default values.
 func inline(v reflect.Value, tag reflect.StructTag, complete bool) string {
 	var parts []string
 	switch v = reflect.Indirect(v); {

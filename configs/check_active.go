@@ -12,8 +12,8 @@ import (
 // dashboardPort is the default port of EMQX's HTTP API.
 const dashboardPort = 18083
 
-// active validates the section health.active of an upstream.
-func (c *checker) active(upstream, path string) {
+// checkActive validates the section health.active of an upstream.
+func (c *checker) checkActive(upstream, path string) {
 	u := c.cfg.Upstreams[upstream]
 	a, path := u.Health.Active, path+".health.active"
 	if a.Type == "none" || c.failed(path+".type") {
@@ -40,18 +40,18 @@ func (c *checker) active(upstream, path string) {
 		}
 	}
 	if !c.failed(path + ".port") {
-		c.activePort(upstream, path)
-		c.sharedPort(u, path)
+		c.checkActivePort(upstream, path)
+		c.checkSharedPort(u, path)
 	}
 }
 
-// onDown warns if `on_down: close` has no effect, because the upstream gets gRPC calls or has no active health check.
-func (c *checker) onDown(upstream, path string) {
+// checkOnDown warns if `on_down: close` has no effect, because the upstream gets gRPC calls or has no active health check.
+func (c *checker) checkOnDown(upstream, path string) {
 	h, at := c.cfg.Upstreams[upstream].Health, path+".health.on_down"
 	if h.OnDown != "close" || c.failed(at) || c.failed(path+".health.active.type") {
 		return
 	}
-	grpc := c.users(upstream, "grpc")
+	grpc := c.listenersUsing(upstream, "grpc")
 	switch {
 	case len(grpc) > 0:
 		c.warnf(at, "has no effect on gRPC, because each call is sent to a healthy endpoint anyway: remove it")
@@ -60,9 +60,11 @@ func (c *checker) onDown(upstream, path string) {
 	}
 }
 
-// delivery rejects health.delivery for an upstream that gets only HTTP or gRPC, because the delivery check publishes MQTT messages.
-func (c *checker) delivery(upstream, path string) {
-	if others := c.users(upstream, "http", "grpc"); c.cfg.Upstreams[upstream].Health.Delivery != nil && len(others) > 0 && len(others) == len(c.leading[upstream]) {
+// checkDelivery rejects health.delivery for an upstream that gets only HTTP or gRPC, because the delivery check publishes MQTT messages.
+func (c *checker) checkDelivery(upstream, path string) {
+	others := c.listenersUsing(upstream, "http", "grpc")
+	getsNoMQTT := len(others) > 0 && len(others) == len(c.listenersOf[upstream])
+	if c.cfg.Upstreams[upstream].Health.Delivery != nil && getsNoMQTT {
 		c.errorf(path+".health.delivery", "needs endpoints that speak MQTT, but listeners.%s sends them %s: move it to the upstream of the MQTT ports",
 			others[0], c.protocols[others[0]][upstream])
 	}
@@ -78,9 +80,9 @@ func checkTopicPrefix(text string) error {
 	return checkPrintable(text, 256)
 }
 
-// activePort warns if the health check uses a protocol that the endpoints' port does not speak, such as an MQTT check of a WebSocket port.
-// Every endpoint would then be reported as down. There is no warning if the check has a separate port.
-func (c *checker) activePort(upstream, path string) {
+// checkActivePort warns if the health check uses a protocol that the endpoints' port does not speak, such as an MQTT check of a WebSocket
+// port. Every endpoint would then be reported as down. There is no warning if the check has a separate port.
+func (c *checker) checkActivePort(upstream, path string) {
 	u := c.cfg.Upstreams[upstream]
 	a := u.Health.Active
 	if a.Port != 0 || len(u.Endpoints) > 0 && !slices.ContainsFunc(u.Endpoints, func(e Endpoint) bool { return e.CheckPort == 0 }) {
@@ -88,15 +90,15 @@ func (c *checker) activePort(upstream, path string) {
 	}
 	switch a.Type {
 	case "mqtt":
-		if names := c.users(upstream, "mqtt_ws"); len(names) > 0 {
+		if names := c.listenersUsing(upstream, "mqtt_ws"); len(names) > 0 {
 			c.warnf(path+".type", "the endpoints of listeners.%s expect WebSocket, so a plain MQTT check fails: "+
 				"set health.active.port to the port of EMQX's MQTT listener, or use type tcp", names[0])
 		}
-		if names := c.users(upstream, "http"); len(names) > 0 {
+		if names := c.listenersUsing(upstream, "http"); len(names) > 0 {
 			c.warnf(path+".type", "the endpoints of listeners.%s expect HTTP, so an MQTT check fails: use type http or tcp", names[0])
 		}
 	case "http":
-		if names := c.users(upstream, "mqtt", "mqtt_ws", "grpc"); len(names) > 0 {
+		if names := c.listenersUsing(upstream, "mqtt", "mqtt_ws", "grpc"); len(names) > 0 {
 			c.warnf(path+".type", "the endpoints of listeners.%s do not serve plain HTTP requests: "+
 				"set health.active.port (%d for EMQX's dashboard), or use type emqx",
 				names[0], dashboardPort)
@@ -104,9 +106,9 @@ func (c *checker) activePort(upstream, path string) {
 	}
 }
 
-// sharedPort warns if the health checks of two endpoints go to the same host and port, so that they cannot tell the endpoints apart. For
-// example, with type emqx, both 10.0.0.1:1883 and 10.0.0.1:1884 are checked at 10.0.0.1:18083.
-func (c *checker) sharedPort(u *Upstream, path string) {
+// checkSharedPort warns if the health checks of two endpoints go to the same host and port, so that they cannot tell the endpoints apart.
+// For example, with type emqx, both 10.0.0.1:1883 and 10.0.0.1:1884 are checked at 10.0.0.1:18083.
+func (c *checker) checkSharedPort(u *Upstream, path string) {
 	a := u.Health.Active
 	common := a.Port
 	if common == 0 && a.Type == "emqx" {

@@ -6,7 +6,7 @@ import (
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
-func (c *checker) admin() {
+func (c *checker) checkAdmin() {
 	admin := c.cfg.Admin
 	_, decided := c.at["admin.protect_reads"]
 	lacksToken := admin.TokenFile == "" && !c.failed("admin.token_file")
@@ -23,8 +23,8 @@ func (c *checker) admin() {
 		return
 	}
 	if admin.TokenFile != "" {
-		token := c.token(admin.TokenFile, "admin.token_file")
-		c.readToken(token)
+		token := c.loadToken(admin.TokenFile, "admin.token_file")
+		c.checkReadToken(token)
 		openByDefault := !address.ip.IsLoopback() && !admin.ProtectReads && !decided
 		if len(token) > 0 && openByDefault {
 			c.warnf("admin.bind", "%s is reachable from other hosts, and reading needs no token, so they can see client ids, user names and addresses: "+
@@ -39,14 +39,14 @@ func (c *checker) admin() {
 	}
 }
 
-// readToken checks admin.read_token_file. adminToken is the content of admin.token_file.
-func (c *checker) readToken(adminToken []byte) {
+// checkReadToken checks admin.read_token_file. adminToken is the content of admin.token_file.
+func (c *checker) checkReadToken(adminToken []byte) {
 	const path = "admin.read_token_file"
 	admin := c.cfg.Admin
 	if admin.ReadTokenFile == "" || c.failed(path) {
 		return
 	}
-	switch token := c.token(admin.ReadTokenFile, path); {
+	switch token := c.loadToken(admin.ReadTokenFile, path); {
 	case len(token) == 0:
 	case bytes.Equal(token, adminToken):
 		c.errorf(path, "%s has the same token as admin.token_file: write a different token into a file of its own", admin.ReadTokenFile)
@@ -55,8 +55,8 @@ func (c *checker) readToken(adminToken []byte) {
 	}
 }
 
-// token returns the token in a file as the admin server reads it. It is empty after a problem has been reported.
-func (c *checker) token(file, path string) []byte {
+// loadToken returns the token in a file as the admin server reads it. It is empty after a problem has been reported.
+func (c *checker) loadToken(file, path string) []byte {
 	data, err := readRegular(file, maxValueFile)
 	token := bytes.TrimSpace(textfile.Decode(data))
 	switch {
@@ -64,7 +64,7 @@ func (c *checker) token(file, path string) []byte {
 		c.errorf(path, "%v", err)
 	case len(data) == 0:
 		c.errorf(path, "%s is empty: write a token into it", file)
-	case len(token) == 0: // An error would keep an edge from starting that has served devices with this file.
+	case len(token) == 0: // Only a warning, so that an edge that already runs with this file can still restart.
 		c.warnf(path, "%s has only white space, so no token matches it: write a token into it", file)
 	}
 	return token

@@ -13,8 +13,8 @@ type listen struct {
 	address hostPort
 }
 
-// binds finds addresses that conflict with an earlier one in the file.
-func (c *checker) binds() {
+// checkBindConflicts finds addresses that conflict with an earlier one in the file.
+func (c *checker) checkBindConflicts() {
 	var all []listen
 	add := func(path, text string) {
 		address, err := splitAddress(text)
@@ -26,7 +26,7 @@ func (c *checker) binds() {
 		for i, text := range c.cfg.Listeners[name].Bind {
 			add(fmt.Sprintf("%s.bind[%d]", namePath("listeners", name), i), text)
 		}
-		c.freebind(c.cfg.Listeners[name], namePath("listeners", name))
+		c.checkFreebind(c.cfg.Listeners[name], namePath("listeners", name))
 	}
 	add("admin.bind", c.cfg.Admin.Bind)
 	if c.cfg.Gossip != nil {
@@ -43,7 +43,7 @@ func (c *checker) binds() {
 		port := later.address.port
 		for _, earlier := range c.listens[port] {
 			if later.address.overlaps(earlier.address) {
-				c.conflict(later, earlier)
+				c.reportConflict(later, earlier)
 				break
 			}
 		}
@@ -51,8 +51,8 @@ func (c *checker) binds() {
 	}
 }
 
-// freebind warns if the key has no effect.
-func (c *checker) freebind(l *Listener, path string) {
+// checkFreebind warns if the key has no effect.
+func (c *checker) checkFreebind(l *Listener, path string) {
 	specific := func(text string) bool {
 		address, err := splitAddress(text)
 		return err != nil || address.host != "" && !address.ip.IsUnspecified()
@@ -63,7 +63,7 @@ func (c *checker) freebind(l *Listener, path string) {
 	}
 }
 
-func (c *checker) conflict(later, earlier listen) {
+func (c *checker) reportConflict(later, earlier listen) {
 	if _, written := c.at["admin.bind"]; !written && earlier.path == "admin.bind" {
 		c.errorf(later.path, "%s conflicts with the default of admin.bind (%s): choose another port, or set admin.bind (\"\" turns it off)",
 			later.text, earlier.text)

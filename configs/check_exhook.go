@@ -31,13 +31,13 @@ func checkMetadata(key string) error {
 	return nil
 }
 
-// calls checks an upstream for gRPC calls, or one with settings that only apply to those.
-func (c *checker) calls(upstream, path string) {
+// checkGRPCUpstream checks that an upstream's settings suit whether it gets gRPC calls.
+func (c *checker) checkGRPCUpstream(upstream, path string) {
 	u := c.cfg.Upstreams[upstream]
-	others := c.users(upstream, "mqtt", "mqtt_ws", "tcp", "http")
-	grpc := c.users(upstream, "grpc")
+	others := c.listenersUsing(upstream, "mqtt", "mqtt_ws", "tcp", "http")
+	grpc := c.listenersUsing(upstream, "grpc")
 	if len(others) > 0 {
-		c.streamsOnly(upstream, path, others[0], grpc)
+		c.checkNonGRPCUpstream(upstream, path, others[0], grpc)
 		return
 	}
 	if len(grpc) == 0 {
@@ -46,21 +46,21 @@ func (c *checker) calls(upstream, path string) {
 	if u.SendProxy != "off" {
 		c.errorf(path+".send_proxy", "a PROXY header cannot be sent to gRPC endpoints: remove send_proxy")
 	}
-	if u.Rebalance != c.normalUpstream.Rebalance {
+	if u.Rebalance != c.defaultUpstream.Rebalance {
 		c.warnf(path+".rebalance", "has no effect on gRPC, because each call is balanced separately: remove it")
 	}
 	if a := u.Health.Active.Type; a == "mqtt" || a == "emqx" {
 		c.errorf(path+".health.active.type", "type %s checks an MQTT broker, but these endpoints serve gRPC: set it to grpc, tcp or none",
 			a)
 	}
-	c.hashOfCalls(u, path)
-	c.knownHooks(u.ExHook, path+".exhook")
-	c.ingress(u.ExHook, path+".exhook")
-	c.stateFile(upstream, path)
+	c.checkGRPCHash(u, path)
+	c.checkKnownHooks(u.ExHook, path+".exhook")
+	c.checkIngressHook(u.ExHook, path+".exhook")
+	c.checkHookStateFile(upstream, path)
 }
 
-// knownHooks recommends the settings that are needed if an EMQX node starts while no provider is up.
-func (c *checker) knownHooks(x *ExHook, path string) {
+// checkKnownHooks recommends the settings that are needed if an EMQX node starts while no provider is up.
+func (c *checker) checkKnownHooks(x *ExHook, path string) {
 	if x == nil || len(x.Hooks) > 0 || x.StateFile != "" || c.failed(path+".hooks") || c.failed(path+".state_file") {
 		return
 	}
@@ -68,26 +68,25 @@ func (c *checker) knownHooks(x *ExHook, path string) {
 		"list the hooks in exhook.hooks, or set exhook.state_file")
 }
 
-// ingress checks that providers can be called for message.ingress, if it is configured.
-func (c *checker) ingress(x *ExHook, path string) {
+// checkIngressHook checks that providers can be called for message.ingress, if it is configured.
+func (c *checker) checkIngressHook(x *ExHook, path string) {
 	if x != nil && x.CallAs == "v2" && slices.ContainsFunc(x.Hooks, func(h HookSpec) bool { return h.Name == "message.ingress" }) {
 		c.errorf(path+".call_as", "ExHook v2 has no message.ingress hook: remove call_as, or remove that hook from exhook.hooks")
 	}
 }
 
-// stateFile checks that no other upstream writes the same file.
-func (c *checker) stateFile(upstream, path string) {
+// checkHookStateFile checks that no other upstream writes the same file.
+func (c *checker) checkHookStateFile(upstream, path string) {
 	x := c.cfg.Upstreams[upstream].ExHook
 	if x == nil || x.StateFile == "" {
 		return
 	}
-	if first := c.writers[filepath.Clean(x.StateFile)]; first != upstream {
+	if first := c.stateFileWriters[filepath.Clean(x.StateFile)]; first != upstream {
 		c.errorf(path+".exhook.state_file", "upstreams.%s uses the same state file: give each upstream its own file", first)
 	}
 }
 
-// streamsOnly checks an upstream for other protocols than gRPC.
-func (c *checker) streamsOnly(upstream, path, listener string, grpc []string) {
+func (c *checker) checkNonGRPCUpstream(upstream, path, listener string, grpc []string) {
 	u := c.cfg.Upstreams[upstream]
 	switch {
 	case len(grpc) > 0:
@@ -112,7 +111,7 @@ func (c *checker) streamsOnly(upstream, path, listener string, grpc []string) {
 	}
 }
 
-func (c *checker) hashOfCalls(u *Upstream, path string) {
+func (c *checker) checkGRPCHash(u *Upstream, path string) {
 	switch {
 	case u.ExHook != nil && u.HashMetadata != "":
 		c.warnf(path+".hash_metadata", "has no effect with exhook, because hook calls are hashed on the client id: remove it")
@@ -127,12 +126,12 @@ func (c *checker) hashOfCalls(u *Upstream, path string) {
 	}
 }
 
-// grpcListener checks settings that do not apply to gRPC.
-func (c *checker) grpcListener(l *Listener, path string) {
+// checkGRPCListener checks settings that do not apply to gRPC.
+func (c *checker) checkGRPCListener(l *Listener, path string) {
 	if l.TLS != nil && len(l.TLS.NamedALPN()) > 0 && !slices.Contains(l.TLS.ALPN, "h2") {
 		c.errorf(path+".tls.alpn", "gRPC needs h2 in this list: add it, or remove the list")
 	}
-	if l.IdleTimeout != c.normalListener.IdleTimeout {
+	if l.IdleTimeout != c.defaultListener.IdleTimeout {
 		c.warnf(path+".idle_timeout", "has no effect with protocol grpc, because idle gRPC connections stay open: remove it")
 	}
 }

@@ -49,17 +49,18 @@ func (g *Gossip) empty() bool {
 	return len(g.Join)+len(g.Allow)+len(g.Announce) == 0 && reflect.DeepEqual(rest, DefaultGossip())
 }
 
-// purpose checks that the file has a listener, unless it is an agent's.
-func (c *checker) purpose() {
+// requireListeners checks that the file has a listener. An agent, which announces its host's EMQX nodes by gossip, needs none.
+func (c *checker) requireListeners() {
 	if len(c.cfg.Listeners) > 0 || c.failed("") || c.failed("listeners") || c.failed("gossip") || c.failed("gossip.announce") || c.failed("gossip.docker") {
 		return
 	}
 	if !c.cfg.Announces() && !c.isAgentWithoutNodes() {
-		c.missing("listeners", "define at least one listener, with bind and upstream")
+		c.reportMissing("listeners", "define at least one listener, with bind and upstream")
 	}
 }
 
-// isAgentWithoutNodes tells the file of an agent whose last node was deleted from the file of an edge that has lost its listeners.
+// isAgentWithoutNodes reports whether the file is for an agent whose gossip.announce list was emptied, rather than for an edge that
+// lacks its listeners.
 func (c *checker) isAgentWithoutNodes() bool {
 	if c.cfg.Gossip == nil || len(c.cfg.Upstreams) > 0 {
 		return false
@@ -68,8 +69,8 @@ func (c *checker) isAgentWithoutNodes() bool {
 	return hasList
 }
 
-// missing reports a key that is required unless another one is set.
-func (c *checker) missing(path, remedy string) {
+// reportMissing reports a key that is required unless another one is set.
+func (c *checker) reportMissing(path, remedy string) {
 	if _, written := c.at[path]; written {
 		c.errorf(path, "is empty: %s", remedy)
 		return
@@ -77,15 +78,14 @@ func (c *checker) missing(path, remedy string) {
 	c.errorf(path, "is missing: %s", remedy)
 }
 
-// discovery checks the sources of an upstream's endpoints.
-func (c *checker) discovery(u *Upstream, path string) {
+func (c *checker) checkDiscovery(u *Upstream, path string) {
 	if c.failed(path) {
 		return
 	}
 	hasBadSource := slices.ContainsFunc(u.Sources(), func(s discovery.SourceConfig) bool { return c.failed(path + "." + s.Name) })
 	isReported := hasBadSource || c.failed(path+".endpoints") || c.failed(path+".kubernetes.service")
 	if len(u.Endpoints) == 0 && !u.Discovers() && !isReported {
-		c.missing(path+".endpoints", "list at least one endpoint, such as - {address: 127.0.0.1:1883}")
+		c.reportMissing(path+".endpoints", "list at least one endpoint, such as - {address: 127.0.0.1:1883}")
 	}
 	if u.Gossip != "" && c.cfg.Gossip == nil && !c.failed("gossip") {
 		c.errorf(path+".gossip", "needs a top-level gossip section to discover endpoints: add one with join and key_file")
@@ -101,7 +101,7 @@ func (c *checker) discovery(u *Upstream, path string) {
 	}
 }
 
-func (c *checker) gossip() {
+func (c *checker) checkGossip() {
 	g := c.cfg.Gossip
 	if g == nil || c.failed("gossip") {
 		return
@@ -112,7 +112,7 @@ func (c *checker) gossip() {
 	if len(g.Label) > 255 {
 		c.errorf("gossip.label", "is %d bytes long, which exceeds the maximum of 255", len(g.Label))
 	}
-	c.gossipKeys(g)
+	c.checkGossipKeyFile(g)
 	type place struct{ service, address string }
 	first := map[place]int{}
 	for i, a := range g.Announce {
@@ -122,12 +122,12 @@ func (c *checker) gossip() {
 		} else if a.Service != "" && a.Address != "" {
 			first[place{a.Service, a.Address}] = i + 1
 		}
-		c.tags(a.Tags, path+".tags")
-		c.announcedCheck(a, path+".check")
+		c.checkTags(a.Tags, path+".tags")
+		c.checkAnnouncedHealthCheck(a, path+".check")
 	}
 }
 
-func (c *checker) gossipKeys(g *Gossip) {
+func (c *checker) checkGossipKeyFile(g *Gossip) {
 	if c.failed("gossip.bind") || c.failed("gossip.key_file") {
 		return
 	}
@@ -159,7 +159,7 @@ func checkGossipKeys(data []byte) error {
 	return err
 }
 
-func (c *checker) tags(tags map[string]string, path string) {
+func (c *checker) checkTags(tags map[string]string, path string) {
 	if len(tags) > maxTags {
 		c.errorf(path, "has %d tags, which exceeds the maximum of %d", len(tags), maxTags)
 	}
@@ -170,7 +170,7 @@ func (c *checker) tags(tags map[string]string, path string) {
 	}
 }
 
-func (c *checker) announcedCheck(a Announcement, path string) {
+func (c *checker) checkAnnouncedHealthCheck(a Announcement, path string) {
 	if a.Check.Type == "none" && a.Check != DefaultAnnouncement().Check && !c.failed(path+".type") {
 		c.warnf(path, "has no effect without check.type: set it, for example to mqtt")
 	}
@@ -222,8 +222,8 @@ func checkAnnounced(text string) error {
 	return nil
 }
 
-// checkEngine accepts the values of DOCKER_HOST, without TLS.
-func checkEngine(text string) error {
+// checkDockerSocket accepts the values of DOCKER_HOST, without TLS.
+func checkDockerSocket(text string) error {
 	scheme, rest, has := strings.Cut(text, "://")
 	switch {
 	case !has && strings.HasPrefix(text, "/"), scheme == "unix" && strings.HasPrefix(rest, "/"):
@@ -260,7 +260,7 @@ func checkResolver(text string) error {
 	return nil
 }
 
-func checkMember(text string) error {
+func checkMemberName(text string) error {
 	if err := checkPrintable(text, 64); err != nil {
 		return err
 	}

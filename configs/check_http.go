@@ -1,7 +1,7 @@
 package configs
 
-// redirect checks a listener that sends its clients to https.
-func (c *checker) redirect(l *Listener, path string) {
+// checkRedirect checks a listener that sends its clients to https.
+func (c *checker) checkRedirect(l *Listener, path string) {
 	at := path + ".redirect"
 	switch {
 	case l.Redirect == "" || c.failed(at):
@@ -16,14 +16,14 @@ func (c *checker) redirect(l *Listener, path string) {
 	}
 }
 
-// requests checks settings of an upstream that only apply to HTTP, or do not apply to it.
-func (c *checker) requests(upstream, path string) {
+// checkHTTPUpstream checks settings of an upstream that only apply to HTTP, or do not apply to it.
+func (c *checker) checkHTTPUpstream(upstream, path string) {
 	u := c.cfg.Upstreams[upstream]
-	http := c.users(upstream, "http")
-	if len(http) == 0 && u.ResponseTimeout != c.normalUpstream.ResponseTimeout {
+	http := c.listenersUsing(upstream, "http")
+	if len(http) == 0 && u.ResponseTimeout != c.defaultUpstream.ResponseTimeout {
 		c.warnf(path+".response_timeout", "has no effect, because no listener sends HTTP requests to this upstream: remove it")
 	}
-	if len(http) > 0 && len(http) == len(c.leading[upstream]) && u.Rebalance != c.normalUpstream.Rebalance {
+	if len(http) > 0 && len(http) == len(c.listenersOf[upstream]) && u.Rebalance != c.defaultUpstream.Rebalance {
 		c.warnf(path+".rebalance", "has no effect on HTTP, because each request is balanced separately: remove it")
 	}
 }

@@ -20,11 +20,11 @@ var unitDirectories = []string{"/var/lib/mqedge", "/var/log/mqedge", "/var/lib/m
 // warnOfUnwritablePaths looks at the paths that mqedge writes to, without creating or opening anything. An unusable path is only a warning,
 // because the check may run as another user or on another host.
 //
-// Paths with ${VAR:-default} are not among r.uses. Outside the service, ${STATE_DIRECTORY:-.} stands for another directory than inside it.
+// r.uses omits paths with ${VAR:-default}, because a variable such as STATE_DIRECTORY may be set only inside the systemd service.
 func (r *report) warnOfUnwritablePaths() {
 	leftToSystemd := createdBySystemd("/run/systemd/system")
 	for _, f := range r.uses {
-		isCheckedElsewhere := f.Key == "state_file" // See [checker.ownStateFile].
+		isCheckedElsewhere := f.Key == "state_file" // See [checker.checkTopLevelStateFile].
 		if isCheckedElsewhere || r.failed(f.Key) || isLeftToSystemd(f.Path, leftToSystemd) {
 			continue
 		}
@@ -62,7 +62,7 @@ func checkWritable(f FileUse) error {
 		return checkAppendable(f.Path)
 	case f.Use == Replaces:
 		return checkReplaceable(f.Path)
-	case f.Use == Fills:
+	case f.Use == Fills: // mqedge creates this directory, and files in it.
 		return checkDirectory(nearestExisting(f.Path))
 	case strings.HasSuffix(f.Key, ".ticket_keys_file") && isMissing(f.Path): // mqedge creates the file, and afterwards only reads it.
 		return checkDirectory(filepath.Dir(f.Path))

@@ -86,7 +86,7 @@ func TestAnUnusablePathIsAWarningAndNothingIsCreated(t *testing.T) {
 }
 
 func TestAPathWithADefaultCausesNoWarningOutsideTheService(t *testing.T) {
-	t.Setenv(stateDirectory, "")
+	t.Setenv(stateDirectoryEnv, "")
 	wantPathWarning(t, t.TempDir(), "gossip.state_file", "${STATE_DIRECTORY:-missing}/gossip.json", "")
 }
 

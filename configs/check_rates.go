@@ -1,7 +1,6 @@
 package configs
 
-// rates checks the limits for new connections of a listener.
-func (c *checker) rates(l *Listener, path string) {
+func (c *checker) checkRates(l *Listener, path string) {
 	if l.MaxConnections == 0 && l.MaxConnectionsQueue > 0 && !c.failed(path+".max_connections") {
 		c.warnf(path+".max_connections_queue", "has no effect without max_connections: set that limit, or remove this key")
 	}
@@ -9,8 +8,8 @@ func (c *checker) rates(l *Listener, path string) {
 		c.warnf(path+".unlimited", "has no effect without max_connections_per_ip or connect_rate: set one of them, or remove this key")
 	}
 	connects, handshakes := l.Rates()
-	c.rate(connects, path+".connect_rate")
-	c.rate(handshakes, path+".tls.full_handshakes")
+	c.checkRate(connects, path+".connect_rate")
+	c.checkRate(handshakes, path+".tls.full_handshakes")
 	waiting := connects.Queue + handshakes.Queue
 	at := path + ".max_half_open"
 	if l.MaxHalfOpen > 0 && l.MaxHalfOpen <= waiting && !c.failed(at) {
@@ -20,7 +19,7 @@ func (c *checker) rates(l *Listener, path string) {
 	}
 }
 
-func (c *checker) rate(r Rate, path string) {
+func (c *checker) checkRate(r Rate, path string) {
 	if c.failed(path) || c.failed(path+".per_second") {
 		return
 	}

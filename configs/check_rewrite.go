@@ -15,8 +15,8 @@ func CheckRequestHeader(name, value string) error {
 	return err
 }
 
-// requestHeaders checks the request_headers of a listener or a route whose clients have a protocol.
-func (c *checker) requestHeaders(headers map[string]string, protocol, at string) {
+// checkRequestHeaders checks the request_headers of a listener or a route that serves the given protocol.
+func (c *checker) checkRequestHeaders(headers map[string]string, protocol, at string) {
 	if len(headers) > 0 && !sendsRequests(protocol) {
 		c.errorf(at, "%s", noRequests(protocol))
 		return
@@ -37,9 +37,9 @@ func (c *checker) requestHeaders(headers map[string]string, protocol, at string)
 	}
 }
 
-// rewrite checks how a route whose clients have a protocol changes their requests.
-func (c *checker) rewrite(r *Route, protocol, at string) {
-	c.requestHeaders(r.RequestHeaders, protocol, at+".request_headers")
+// checkRewrite checks the keys with which a route changes requests of the given protocol.
+func (c *checker) checkRewrite(r *Route, protocol, at string) {
+	c.checkRequestHeaders(r.RequestHeaders, protocol, at+".request_headers")
 	for _, key := range r.rewritingKeys() {
 		if r.Refuse || r.Redirect != "" {
 			c.warnf(at+"."+key, "has no effect in a route without an upstream: remove it")

@@ -11,18 +11,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// all is the share of all clients.
-const all Percent = 100_000
+// fullShare is 100%, in thousandths of a percent.
+const fullShare Percent = 100_000
 
-// condition is one of a route's on texts.
+// condition is a route's condition on a string, such as the client's SNI or client id.
 type condition struct {
-	key      string
-	patterns []string
-	file     string
-	lacking  string // why no client of the listener has such a text, with a remedy; "" if clients can have it
+	key         string
+	patterns    []string
+	file        string
+	unavailable string // Why the listener never sees this string, with a remedy, or "".
 }
 
-// conditions returns those on texts, in the order of the file format.
+// conditions returns the route's string conditions, including the empty ones, in the order of Route's fields.
 func (r *Route) conditions(l *Listener) []condition {
 	list := []condition{
 		{key: "sni", patterns: r.SNI, file: r.SNIFile}, {key: "client_id", patterns: r.ClientID, file: r.ClientIDFile},
@@ -30,20 +30,20 @@ func (r *Route) conditions(l *Listener) []condition {
 		{key: "host", patterns: r.Host, file: r.HostFile}, {key: "path", patterns: r.Path}, {key: "exact_path", patterns: r.ExactPath},
 	}
 	for i := range list {
-		list[i].lacking = l.lacking(list[i].key, cmp.Or(r.Protocol, l.Protocol))
+		list[i].unavailable = l.whyUnavailable(list[i].key, cmp.Or(r.Protocol, l.Protocol))
 	}
 	return list
 }
 
-// lacking returns why clients with a protocol have no text for a condition.
-func (l *Listener) lacking(key, protocol string) string {
-	certificates := l.TLS != nil && l.TLS.ClientAuth != "none" || l.ProxyProtocol != nil
+// whyUnavailable returns why the listener never sees the value for a condition's key from clients of the given protocol, or "".
+func (l *Listener) whyUnavailable(key, protocol string) string {
+	mayHaveCertificates := l.TLS != nil && l.TLS.ClientAuth != "none" || l.ProxyProtocol != nil
 	switch {
 	case key == "sni" && l.TLS == nil && l.ProxyProtocol == nil && protocol != "tcp":
 		return "clients send a server name (SNI) only with TLS: add tls to the listener, or remove this key"
 	case (key == "client_id" || key == "username") && protocol != "mqtt" && protocol != "mqtt_ws" && protocol != "auto":
 		return fmt.Sprintf("protocol %s does not read the MQTT CONNECT packet: set protocol to mqtt, or remove this key", protocol)
-	case key == "client_cn" && !certificates:
+	case key == "client_cn" && !mayHaveCertificates:
 		return "the listener does not request client certificates: set tls.client_auth to request or require, or remove this key"
 	case (key == "host" || isPath(key)) && !sendsRequests(protocol):
 		return noRequests(protocol)
@@ -55,44 +55,43 @@ func isHost(key string) bool { return key == "sni" || key == "host" }
 
 func isPath(key string) bool { return key == "path" || key == "exact_path" }
 
-// routes checks the routes of a listener.
-func (c *checker) routes(l *Listener, path string) {
+func (c *checker) checkRoutes(l *Listener, path string) {
 	if l.Upstream == "" && len(l.Routes) == 0 && l.Redirect == "" && !c.failed(path+".routes") && !c.failed(path+".upstream") {
-		c.missing(path+".upstream", "write the name of one of the upstreams")
+		c.reportMissing(path+".upstream", "write the name of one of the upstreams")
 	}
-	shares := map[string]Percent{} // by group
+	shares := map[string]Percent{} // The sum so far, for each group of routes with identical conditions.
 	for i, r := range l.Routes {
 		at := fmt.Sprintf("%s.routes[%d]", path, i)
 		for _, cond := range r.conditions(l) {
-			c.condition(cond, at)
+			c.checkCondition(cond, at)
 		}
-		c.protocolOf(l, &l.Routes[i], at)
-		c.destination(l, &l.Routes[i], at)
-		c.rewrite(&l.Routes[i], cmp.Or(r.Protocol, l.Protocol), at)
+		c.checkRouteProtocol(l, &l.Routes[i], at)
+		c.checkAction(l, &l.Routes[i], at)
+		c.checkRewrite(&l.Routes[i], cmp.Or(r.Protocol, l.Protocol), at)
 		checkList(c, at+".source_file", r.SourceFile, AddressList())
-		if r.Share == all || c.failed(at+".share") {
+		if r.Share == fullShare || c.failed(at+".share") {
 			continue
 		}
 		group := r.Group()
 		before := shares[group]
-		if before+r.Share > all {
+		if before+r.Share > fullShare {
 			c.errorf(at+".share", "the shares of this route and the routes before it add up to %s: make this share at most %s",
-				formatPercent(int64(before+r.Share)), formatPercent(int64(all-before)))
+				formatPercent(int64(before+r.Share)), formatPercent(int64(fullShare-before)))
 		}
-		shares[group] = min(before+r.Share, all)
+		shares[group] = min(before+r.Share, fullShare)
 	}
 	if len(l.Routes) > 0 && !slices.ContainsFunc(c.problems, func(p Problem) bool { return !p.Warning && strings.HasPrefix(p.Path, path+".routes") }) {
-		c.unreachable(l, path)
+		c.checkCoverage(l, path)
 	}
 }
 
-// destination checks that a route says one thing to do with its clients, which is possible.
-func (c *checker) destination(l *Listener, r *Route, at string) {
+// checkAction checks that a route has exactly one of upstream, redirect and refuse, and that a redirect can work.
+func (c *checker) checkAction(l *Listener, r *Route, at string) {
 	redirect := at + ".redirect"
 	switch {
 	case c.failed(at+".upstream") || c.failed(redirect) || c.failed(at+".refuse"):
 	case r.Upstream == "" && r.Redirect == "" && !r.Refuse:
-		c.missing(at+".upstream", "write the name of one of the upstreams, or use redirect: https or refuse: true instead")
+		c.reportMissing(at+".upstream", "write the name of one of the upstreams, or use redirect: https or refuse: true instead")
 	case r.Refuse && (r.Upstream != "" || r.Redirect != ""):
 		c.errorf(at+".refuse", "a route that refuses clients cannot also have upstream or redirect: keep only one of these keys")
 	case r.Redirect == "":
@@ -105,20 +104,23 @@ func (c *checker) destination(l *Listener, r *Route, at string) {
 	}
 }
 
-// unreachable looks for routes that no client takes, and for clients without a route.
-func (c *checker) unreachable(l *Listener, path string) {
-	everybody, protocols, byProtocol := false, l.Protocols(), map[[2]string]*takenClients{} // clients of another protocol take other routes
+// checkCoverage warns of routes that earlier routes make unreachable, and of clients that match no route.
+func (c *checker) checkCoverage(l *Listener, path string) {
+	// A route is compared only with earlier routes for the same clients. With protocol auto, those depend on the route's protocol key
+	// and on what its upstream speaks.
+	type protocolPair struct{ upstream, route string }
+	everybody, protocols, byProtocol := false, l.Protocols(), map[protocolPair]*matchedClients{}
 	for i := range l.Routes {
-		r, conditions := &l.Routes[i], l.Routes[i].compared(l)
-		key := [2]string{protocols[r.Upstream], r.Protocol}
+		r, conditions := &l.Routes[i], l.Routes[i].normalizedConditions(l)
+		key := protocolPair{upstream: protocols[r.Upstream], route: r.Protocol}
 		if l.Protocol != "auto" {
-			key[0] = l.Protocol // all clients, also those that are refused or redirected
+			key.upstream = l.Protocol // Routes that refuse or redirect have no upstream, but see the same clients.
 		}
 		if byProtocol[key] == nil {
-			byProtocol[key] = new(takenClients)
+			byProtocol[key] = new(matchedClients)
 		}
 		earlier := byProtocol[key]
-		if earlier.haveAll(r, conditions) {
+		if earlier.covers(r, conditions) {
 			c.warnf(fmt.Sprintf("%s.routes[%d]", path, i), "this route is unreachable, because earlier routes match all of its clients: "+
 				"remove it, or move it up if its clients should bypass those routes")
 		}
@@ -131,24 +133,24 @@ func (c *checker) unreachable(l *Listener, path string) {
 	}
 }
 
-// condition checks that clients can meet a condition, and its file.
-func (c *checker) condition(cond condition, at string) {
+// checkCondition checks that clients can meet a condition, and checks its list file.
+func (c *checker) checkCondition(cond condition, at string) {
 	key, file := at+"."+cond.key, at+"."+cond.key+"_file"
 	format := NameList()
 	if isHost(cond.key) {
 		format = HostList()
 	}
-	defer checkList(c, file, cond.file, format) // It does nothing if the key turns out to be an error.
-	if cond.lacking != "" {
+	defer checkList(c, file, cond.file, format) // Deferred, so that it skips a file whose key gets an error below.
+	if cond.unavailable != "" {
 		problem := c.errorf
-		if cond.key == "client_cn" { // the route is ready for the day when there are certificates
+		if cond.key == "client_cn" { // The route may be written before client certificates are turned on.
 			problem = c.warnf
 		}
 		if len(cond.patterns) > 0 {
-			problem(key, "%s", cond.lacking)
+			problem(key, "%s", cond.unavailable)
 		}
 		if cond.file != "" {
-			problem(file, "%s", cond.lacking)
+			problem(file, "%s", cond.unavailable)
 		}
 		return
 	}
@@ -186,61 +188,61 @@ func patternMistake(key, pattern string) string {
 		"after the line %q)", mistake, key, literalLine)
 }
 
-// takenClients are those that routes have taken. To keep the check fast for thousands of routes, they are only known for routes with one condition, and for
-// identical ones.
-type takenClients struct {
+// matchedClients describes the clients that earlier routes match, and that therefore reach no later route. To stay fast with thousands
+// of routes, it is incomplete: a route with several conditions covers only later routes with identical conditions.
+type matchedClients struct {
 	everybody bool
-	shares    Percent // of routes without another condition
+	shares    Percent // The sum for the routes without conditions.
 	sources   route.Networks
-	texts     map[string]*route.Patterns // by condition
-	routes    map[string]bool            // by group
+	patterns  map[string]*route.Patterns // By the condition's key.
+	groups    map[string]bool            // By [Route.Group].
 }
 
-// add adds the clients of r, which has these conditions on texts.
-func (t *takenClients) add(r *Route, conditions []condition) {
-	source, files := len(r.Source) > 0 || r.SourceFile != "", r.SourceFile != ""
+// add adds the clients that r matches. conditions are r's normalizedConditions.
+func (m *matchedClients) add(r *Route, conditions []condition) {
+	hasSource, hasFile := len(r.Source) > 0 || r.SourceFile != "", r.SourceFile != ""
 	for _, cond := range conditions {
-		files = files || cond.file != ""
+		hasFile = hasFile || cond.file != ""
 	}
-	if len(conditions) == 0 && !source {
-		if t.shares += r.Share; r.Share == all || t.shares == all {
-			t.everybody = true
+	if len(conditions) == 0 && !hasSource {
+		if m.shares += r.Share; r.Share == fullShare || m.shares == fullShare {
+			m.everybody = true
 		}
 	}
-	if r.Share < all || files { // a file can change
+	if r.Share < fullShare || hasFile { // A list file can change, so its clients are not certain.
 		return
 	}
-	if t.routes == nil {
-		t.texts, t.routes = map[string]*route.Patterns{}, map[string]bool{}
+	if m.groups == nil {
+		m.patterns, m.groups = map[string]*route.Patterns{}, map[string]bool{}
 	}
-	t.routes[r.Group()] = true
+	m.groups[r.Group()] = true
 	switch {
 	case len(conditions) == 0:
 		for _, p := range r.Source {
-			t.sources.Add(p)
+			m.sources.Add(p)
 		}
-	case len(conditions) == 1 && !source:
+	case len(conditions) == 1 && !hasSource:
 		key := conditions[0].key
-		if t.texts[key] == nil {
-			t.texts[key] = new(route.Patterns)
+		if m.patterns[key] == nil {
+			m.patterns[key] = new(route.Patterns)
 		}
 		for _, pattern := range conditions[0].patterns {
-			t.texts[key].Add(pattern)
+			m.patterns[key].Add(pattern)
 		}
 	}
 }
 
-// haveAll reports whether all clients that meet the conditions of r are among them.
-func (t *takenClients) haveAll(r *Route, conditions []condition) bool {
-	if t.everybody || t.routes[r.Group()] {
+// covers reports whether the earlier routes are known to match every client that r matches.
+func (m *matchedClients) covers(r *Route, conditions []condition) bool {
+	if m.everybody || m.groups[r.Group()] {
 		return true
 	}
-	covered := func(p netip.Prefix) bool { return t.sources.Covers(p) }
+	covered := func(p netip.Prefix) bool { return m.sources.Covers(p) }
 	if r.SourceFile == "" && len(r.Source) > 0 && every(r.Source, covered) {
 		return true
 	}
 	for _, cond := range conditions {
-		if taken := t.texts[cond.key]; taken != nil && cond.file == "" && every(cond.patterns, taken.Match) {
+		if taken := m.patterns[cond.key]; taken != nil && cond.file == "" && every(cond.patterns, taken.Match) {
 			return true
 		}
 	}
@@ -256,8 +258,8 @@ func every[T any](list []T, is func(T) bool) bool {
 	return true
 }
 
-// compared returns the conditions that are not empty, with their patterns in the form in which clients are compared with them.
-func (r *Route) compared(l *Listener) []condition {
+// normalizedConditions returns the non-empty string conditions, with their patterns in the form that is used for matching.
+func (r *Route) normalizedConditions(l *Listener) []condition {
 	var out []condition
 	for _, cond := range r.conditions(l) {
 		switch cond.key {
@@ -265,7 +267,7 @@ func (r *Route) compared(l *Listener) []condition {
 			cond.patterns = route.HostNames(cond.patterns)
 		case "path":
 			cond.patterns = r.Paths()
-		case "exact_path": // a part of path
+		case "exact_path": // Paths includes it.
 			continue
 		}
 		if len(cond.patterns) > 0 || cond.file != "" {

@@ -9,8 +9,8 @@ import (
 // minKeepalive is the resolution of the kernel's keepalive. A shorter user timeout would end connections because of one late packet.
 const minKeepalive = time.Second
 
-// tcp checks how the kernel detects dead peers.
-func (c *checker) tcp(t TCP, path string) {
+// checkTCP checks how the kernel detects dead peers.
+func (c *checker) checkTCP(t TCP, path string) {
 	keepalive, timeout := path+".keepalive", path+".user_timeout"
 	for at, value := range map[string]time.Duration{keepalive: t.KeepAlive, timeout: t.UserTimeout} {
 		if value > 0 && value < minKeepalive {
@@ -32,10 +32,10 @@ func (c *checker) tcp(t TCP, path string) {
 	}
 }
 
-// sources checks the source addresses for connections to endpoints.
-func (c *checker) sources(u *Upstream, path string) {
+// checkSourceAddresses checks the source addresses for connections to endpoints.
+func (c *checker) checkSourceAddresses(u *Upstream, path string) {
 	first := map[string]int{}
-	is4 := map[bool]bool{}
+	families := map[string]bool{}
 	for i, text := range u.SourceAddresses {
 		at := fmt.Sprintf("%s.source_addresses[%d]", path, i)
 		addr, err := netip.ParseAddr(text)
@@ -46,14 +46,14 @@ func (c *checker) sources(u *Upstream, path string) {
 			c.errorf(at, "%s duplicates source address number %d: remove one of them", text, number)
 			continue
 		}
-		first[text], is4[addr.Is4()] = i+1, true
+		first[text], families[family(addr)] = i+1, true
 	}
-	if len(is4) != 1 {
+	if len(families) != 1 {
 		return
 	}
 	for i, e := range u.Endpoints {
 		address, err := splitAddress(e.Address)
-		if err == nil && address.ip.IsValid() && !is4[address.ip.Is4()] {
+		if err == nil && address.ip.IsValid() && !families[family(address.ip)] {
 			c.warnf(fmt.Sprintf("%s.endpoints[%d].address", path, i),
 				"cannot be reached, as source_addresses has no %s address: add one", family(address.ip))
 		}

@@ -9,9 +9,9 @@ import (
 	"github.com/mqedge/mqedge/certs"
 )
 
-// suitesFitKeys warns if no cipher suite of a listener works with any of its certificates, as after certbot has replaced an RSA key by an
-// ECDSA key. The operator's own test would not show that, because it uses TLS 1.3, whose suites work with every key.
-func (c *checker) suitesFitKeys(t *TLS, path string) {
+// checkSuitesFitKeys warns if no cipher suite of a listener works with any of its certificates, as after certbot has replaced an RSA key by
+// an ECDSA key. The operator's own test would not show that, because it uses TLS 1.3, whose suites work with every key.
+func (c *checker) checkSuitesFitKeys(t *TLS, path string) {
 	at := path + ".cipher_suites"
 	usesSuites := len(t.CipherSuites) > 0 && t.MinVersion != "1.3"
 	if !usesSuites || slices.ContainsFunc([]string{at, path + ".min_version", path + ".certificates", path + ".acme"}, c.failedWithin) {

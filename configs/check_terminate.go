@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// terminate checks a listener with websocket.terminate. path is that of the listener.
-func (c *checker) terminate(l *Listener, path string) {
+// checkTerminate checks a listener with websocket.terminate. path is that of the listener.
+func (c *checker) checkTerminate(l *Listener, path string) {
 	if !l.WebSocket.Terminate || c.failed(path+".protocol") {
 		return
 	}
@@ -28,7 +28,7 @@ func (c *checker) terminate(l *Listener, path string) {
 				"trusts 127.0.0.1: if the broker is EMQX, set send_proxy: v2 in that upstream, and proxy_protocol = true in EMQX's TCP listener", name)
 		}
 	}
-	c.unsentRequests(l, path)
+	c.checkUnsentRequests(l, path)
 }
 
 // terminateObstacle returns why a listener with a protocol cannot have websocket.terminate on an operating system, with the remedy, or "".
@@ -45,8 +45,8 @@ func terminateObstacle(protocol, system string) string {
 	return ""
 }
 
-// unsentRequests warns of the keys that change a request which, with websocket.terminate, no endpoint gets.
-func (c *checker) unsentRequests(l *Listener, path string) {
+// checkUnsentRequests warns of the keys that change a request which, with websocket.terminate, no endpoint gets.
+func (c *checker) checkUnsentRequests(l *Listener, path string) {
 	const noEffect = "has no effect with websocket.terminate, because the endpoints get plain MQTT without an HTTP request: remove one of the two keys"
 	protocols := l.Protocols()
 	forwardsRequests := slices.ContainsFunc(l.Upstreams(), func(name string) bool { return sendsRequests(protocols[name]) })
@@ -63,13 +63,13 @@ func (c *checker) unsentRequests(l *Listener, path string) {
 	}
 }
 
-// webSocketPort warns of a websocket_port at which no client arrives, because each listener that would use it has websocket.terminate.
-func (c *checker) webSocketPort(upstream, path string) {
-	if c.cfg.Upstreams[upstream].WebSocketPort == c.normalUpstream.WebSocketPort {
+// checkWebSocketPort warns of a websocket_port at which no client arrives, because each listener that would use it has websocket.terminate.
+func (c *checker) checkWebSocketPort(upstream, path string) {
+	if c.cfg.Upstreams[upstream].WebSocketPort == c.defaultUpstream.WebSocketPort {
 		return
 	}
 	terminated := false
-	for _, name := range c.leading[upstream] {
+	for _, name := range c.listenersOf[upstream] {
 		l := c.cfg.Listeners[name]
 		if l.Protocol != "auto" || !slices.Contains(l.webSocketBrokers(), upstream) {
 			continue

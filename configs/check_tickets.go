@@ -9,8 +9,8 @@ import (
 	"github.com/mqedge/mqedge/certs"
 )
 
-// ticketKeys checks a file of secrets for session tickets. If it does not exist, mqedge creates it, but its directory must exist.
-func (c *checker) ticketKeys(file, path string) {
+// checkTicketKeys checks a file of secrets for session tickets. If it does not exist, mqedge creates it, but its directory must exist.
+func (c *checker) checkTicketKeys(file, path string) {
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Dir(file)); err != nil {
 			c.errorf(path, "cannot create %s, because its directory does not exist: create the directory, or correct the path", file)

@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/internal/editdistance"
 )
 
-// AnyALPN in [TLS].ALPN accepts clients that offer only other protocols, as if they offered none.
+// AnyALPN in [TLS].ALPN accepts clients that offer only unlisted protocols, as if they offered none.
 const AnyALPN = "any"
 
 // NamedALPN returns a copy of ALPN without [AnyALPN].
@@ -18,20 +18,20 @@ func (t *TLS) NamedALPN() []string {
 	return slices.DeleteFunc(slices.Clone(t.ALPN), func(name string) bool { return name == AnyALPN })
 }
 
-func (c *checker) tls(t *TLS, path string) {
+func (c *checker) checkTLS(t *TLS, path string) {
 	for i, certificate := range t.Certificates {
 		at := fmt.Sprintf("%s.certificates[%d]", path, i)
-		c.keyPair(certificate.CertFile, certificate.KeyFile, at, false)
-		c.issuer(certificate.CertFile, t.ClientCAFile, at+".cert_file")
+		c.checkKeyPair(certificate.CertFile, certificate.KeyFile, at, forClients)
+		c.checkIssuer(certificate.CertFile, t.ClientCAFile, at+".cert_file")
 	}
 	switch at := path + ".certificates"; {
 	case t.ACME != nil:
-		c.acme(t.ACME, path+".acme")
-		c.hiddenACMENames(t, path)
+		c.checkACME(t.ACME, path+".acme")
+		c.checkHiddenACMENames(t, path)
 	case len(t.Certificates) == 0 && !c.failed(at) && !c.failed(path+".acme"):
-		c.missing(at, "write at least one {cert_file: …, key_file: …}, or an acme section")
+		c.reportMissing(at, "write at least one {cert_file: …, key_file: …}, or an acme section")
 	}
-	c.tlsVersions(t, path)
+	c.checkTLSVersions(t, path)
 	for i, name := range t.CipherSuites {
 		insecure := slices.ContainsFunc(tls.InsecureCipherSuites(), func(s *tls.CipherSuite) bool { return s.Name == name })
 		if insecure || name == certs.LegacySuites {
@@ -39,9 +39,9 @@ func (c *checker) tls(t *TLS, path string) {
 				name)
 		}
 	}
-	c.suitesFitKeys(t, path)
-	c.legacy(t.Legacy, path)
-	c.clientCertificates(t, path)
+	c.checkSuitesFitKeys(t, path)
+	c.checkLegacy(t.Legacy, path)
+	c.checkClientCertificates(t, path)
 	switch {
 	case t.Identity == "" || c.failed(path+".client_auth"):
 	case t.ClientAuth == "none":
@@ -54,11 +54,11 @@ func (c *checker) tls(t *TLS, path string) {
 		c.warnf(path+".ticket_keys_file", "has no effect with session_tickets false: remove it")
 	}
 	if t.TicketKeysFile != "" { // A listener loads the file even without session tickets.
-		c.ticketKeys(t.TicketKeysFile, path+".ticket_keys_file")
+		c.checkTicketKeys(t.TicketKeysFile, path+".ticket_keys_file")
 	}
 }
 
-func (c *checker) tlsVersions(t *TLS, path string) {
+func (c *checker) checkTLSVersions(t *TLS, path string) {
 	for _, v := range []struct{ key, version string }{{"min_version", t.MinVersion}, {"max_version", t.MaxVersion}} {
 		if v.version == "1.0" || v.version == "1.1" {
 			c.warnf(path+"."+v.key, "TLS %s is insecure: keep it only as long as old devices need it", v.version)
@@ -74,13 +74,13 @@ func (c *checker) tlsVersions(t *TLS, path string) {
 	}
 }
 
-func (c *checker) legacy(on bool, path string) {
+func (c *checker) checkLegacy(on bool, path string) {
 	if on {
 		c.warnf(path+".legacy", "accepts insecure algorithms and certificates: keep it only as long as old devices need it")
 	}
 }
 
-func (c *checker) clientCertificates(t *TLS, path string) {
+func (c *checker) checkClientCertificates(t *TLS, path string) {
 	caPath, crlPath := path+".client_ca_file", path+".client_crl_file"
 	switch {
 	case t.ClientExpiryGrace == 0 || c.failed(path+".client_auth"):
@@ -104,19 +104,19 @@ func (c *checker) clientCertificates(t *TLS, path string) {
 	if t.ClientAuth == "none" && !c.failed(path+".client_auth") {
 		c.warnf(caPath, "has no effect with client_auth none: set client_auth to request or require")
 	}
-	cas := c.authorities(t.ClientCAFile, caPath)
+	cas := c.loadCAs(t.ClientCAFile, caPath)
 	if t.ClientAuth != "none" {
-		c.expiries(caPath, certs.CAExpiries(t.ClientCAFile, cas, t.ClientExpiryGrace, false))
+		c.checkExpiries(caPath, certs.CAExpiries(t.ClientCAFile, cas, t.ClientExpiryGrace, forClients))
 	}
 	if t.ClientCRLFile != "" {
-		c.revocationList(t.ClientCRLFile, t.ClientCAFile, crlPath, cas, t.ClientExpiryGrace)
+		c.checkCRLs(t.ClientCRLFile, t.ClientCAFile, crlPath, cas, t.ClientExpiryGrace)
 	}
 }
 
-func (c *checker) upstreamTLS(t *UpstreamTLS, path string) {
-	c.legacy(t.Legacy, path)
+func (c *checker) checkUpstreamTLS(t *UpstreamTLS, path string) {
+	c.checkLegacy(t.Legacy, path)
 	if t.CAFile != "" {
-		c.serverCAs(t.CAFile, path+".ca_file")
+		c.checkServerCAs(t.CAFile, path+".ca_file")
 	}
 	switch {
 	case c.failed(path+".cert_file") || c.failed(path+".key_file"):
@@ -125,12 +125,13 @@ func (c *checker) upstreamTLS(t *UpstreamTLS, path string) {
 	case t.KeyFile != "" && t.CertFile == "":
 		c.errorf(path+".key_file", "needs cert_file: write the path of its certificate")
 	default:
-		c.keyPair(t.CertFile, t.KeyFile, path, true)
+		c.checkKeyPair(t.CertFile, t.KeyFile, path, forEndpoints)
 	}
 }
 
-// recordLayers warns where Go's record layer is combined with a feature of an upstream that needs mqedge's own.
-func (c *checker) recordLayers(upstream, path string) {
+// checkRecordLayers warns if `record_layer: go` is combined with a feature that needs mqedge's own TLS record layer. For example, an
+// upgrade then closes EMQX's hook connections, and EMQX before 5.8.9 takes up to 5 s to reconnect.
+func (c *checker) checkRecordLayers(upstream, path string) {
 	switch u := c.cfg.Upstreams[upstream]; {
 	case u.ExHook != nil:
 		for _, at := range c.goRecordLayers(upstream, "grpc") {
@@ -151,7 +152,7 @@ func (c *checker) recordLayers(upstream, path string) {
 
 // goRecordLayers returns the keys that select Go's record layer in the listeners that use an upstream with one of these protocols.
 func (c *checker) goRecordLayers(upstream string, protocols ...string) (paths []string) {
-	for _, name := range c.users(upstream, protocols...) {
+	for _, name := range c.listenersUsing(upstream, protocols...) {
 		if t := c.cfg.Listeners[name].TLS; t != nil && t.RecordLayer == GoRecordLayer {
 			paths = append(paths, namePath("listeners", name)+".tls.record_layer")
 		}

@@ -2,7 +2,7 @@ package configs
 
 import "strings"
 
-func (c *checker) webSocket(l *Listener, path string) {
+func (c *checker) checkWebSocket(l *Listener, path string) {
 	w := l.WebSocket
 	switch l.Protocol {
 	case "mqtt_ws", "http", "auto":

@@ -91,6 +91,6 @@ func withASCIIColons(text string) string { return strings.ReplaceAll(text, fullW
 // mistyped reports a node that YAML has read differently than the operator meant it. Its section is then incomplete, so the keys that seem
 // to be missing there are not reported.
 func (d *decoder) mistyped(n *yaml.Node, section path, message string) {
-	d.add(position{n.Line, n.Column}, section.text, message, false)
+	d.add(position{n.Line, n.Column}, section.text, message, asError)
 	d.unread[section.text] = true
 }

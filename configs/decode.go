@@ -12,7 +12,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// path is the place of a value in two forms: as operators know it (listeners.mqtts.bind[0]), and as in the format (listeners.*.bind[]).
+// path locates a value in two forms: text is for messages (listeners.mqtts.bind[0]), and schema is generic (listeners.*.bind[]).
 type path struct{ text, schema string }
 
 var plainName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
@@ -44,13 +44,14 @@ func join(parent, key string) string {
 	return parent + "." + key
 }
 
-// decoder sets the types of config.go from a document.
+// decoder fills the structs of config.go from a YAML document, guided by the struct tags that config.go explains. It reports each
+// mistake and continues. A section is a YAML mapping with fixed keys, which becomes a struct.
 type decoder struct {
 	*report
-	dir      string
-	keys     []string // every key of the format
-	defaults knownDefaults
-	inserted []string // The files that ${file:…} has read for the current value.
+	dir           string   // Relative file names start from here.
+	keys          []string // The schema paths of all keys, for suggestions.
+	defaults      knownDefaults
+	insertedFiles []string // The files that ${file:…} has read for the current value.
 }
 
 type field struct {
@@ -89,36 +90,38 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, p path) {
 	for _, f := range fields {
 		named[f.key] = f
 	}
-	broken := map[string]bool{}
+	hasProblem := map[string]bool{}
 	afterSecret := false
 	for _, e := range d.entries(n, p) {
 		at := p.key(e.key.Value)
-		d.mark(e, at)
+		d.recordPosition(e, at)
 		f, known := named[e.key.Value]
 		if message := knownKeyWithFullWidthColon(e.key, fields); message != "" {
 			d.mistyped(e.key, p, message)
 			continue
 		}
+		// In {password: a,b}, YAML takes b for a key. The message about an unknown key would reveal that part of the secret.
 		if !known && afterSecret && mayFollowComma(e, n) {
-			d.splitSecret(e, p)
+			d.reportSecretTail(e, p)
 			continue
 		}
 		if !known {
-			d.unknown(e, fields, p)
+			d.reportUnknownKey(e, fields, p)
 			continue
 		}
 		afterSecret = isSecret(f.tag)
 		before := len(d.problems)
 		d.value(e.value, v.Field(f.index), f.tag, at)
-		broken[f.key] = len(d.problems) > before
+		hasProblem[f.key] = len(d.problems) > before
 		if name, recorded := f.tag.Lookup("written"); recorded {
 			v.FieldByName(name).SetBool(true)
 		}
 	}
-	d.emptyRestrictions(v, fields, broken, p)
+	d.checkEmptyRestrictions(v, fields, hasProblem, p)
 	for _, f := range fields {
 		remedy, required := f.tag.Lookup("required")
-		if !required || d.unread[p.text] || broken[f.key] || !empty(v.Field(f.index)) {
+		partlySkipped := d.unread[p.text] // The key may be in the part of the section that could not be read.
+		if !required || partlySkipped || hasProblem[f.key] || !empty(v.Field(f.index)) {
 			continue
 		}
 		at := p.key(f.key).text
@@ -138,8 +141,8 @@ func empty(v reflect.Value) bool {
 	return v.IsZero() || v.Kind() == reflect.Map && v.Len() == 0
 }
 
-// mark records the position of a key. Problems of a scalar are shown at its value, those of a section at its key.
-func (d *decoder) mark(e entry, p path) {
+// recordPosition records where an entry's problems are shown: at the value for a scalar, and otherwise at the key.
+func (d *decoder) recordPosition(e entry, p path) {
 	n := e.value
 	if n.Kind != yaml.ScalarNode {
 		n = e.key
@@ -156,18 +159,18 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p 
 		}
 		return
 	}
-	if v.Kind() == reflect.Pointer { // also for a wrong value, so that other keys do not miss the section
+	if v.Kind() == reflect.Pointer { // Allocate even for an invalid value, so that no check also reports the section as missing.
 		v.Set(reflect.New(v.Type().Elem()))
 		v.Elem().Set(d.defaults.of(v.Type().Elem()))
 	}
 	switch {
-	case !d.hasShape(n, v.Type(), tag, p):
+	case !d.checkShape(n, v.Type(), tag, p):
 	case isScalar(v.Type()):
 		d.scalar(n, v, tag, p)
 	case v.Kind() == reflect.Slice:
 		d.list(n, v, tag, p)
 	case v.Kind() == reflect.Map:
-		d.names(n, v, tag, p)
+		d.namedEntries(n, v, tag, p)
 	case v.Kind() == reflect.Pointer:
 		d.section(n, v.Elem(), p)
 	default:
@@ -193,14 +196,14 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 		}
 		return
 	}
-	v.SetZero() // replaces the default
+	v.SetZero() // Discard the default list.
 	for i, child := range n.Content {
 		at := p.index(i)
 		d.at[at.text] = position{child.Line, child.Column}
 		element := reflect.New(item).Elem()
 		element.Set(d.defaults.of(item))
 		before := len(d.problems)
-		d.value(spelledOut(child, item, tag), element, tag, at)
+		d.value(expandShortItem(child, item, tag), element, tag, at)
 		if isScalar(item) && element.IsZero() && len(d.problems) == before {
 			d.errorf(at.text, "is empty: write a value, or remove the item")
 		}
@@ -208,21 +211,21 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 	}
 }
 
-// spelledOut turns an item of this type that is only the value of its main key into a section with that key.
-func spelledOut(item *yaml.Node, t reflect.Type, tag reflect.StructTag) *yaml.Node {
+// expandShortItem applies the tag "short" to a list item. For example, the endpoint "host:1883" becomes {address: "host:1883"}.
+func expandShortItem(item *yaml.Node, t reflect.Type, tag reflect.StructTag) *yaml.Node {
 	mainKey := tag.Get("short")
 	if mainKey == "" || item.Kind != yaml.ScalarNode || isNull(item) {
 		return item
 	}
 	if knownKeyWithFullWidthColon(item, fieldsOf(t)) != "" {
-		return item // The item is a mistyped section, such as "- address：10.0.0.1:1883", which the check of its shape reports.
+		return item // The item is a mistyped section, such as "- address：10.0.0.1:1883", which checkShape reports.
 	}
 	key := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: mainKey, Line: item.Line, Column: item.Column}
 	return &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Content: []*yaml.Node{key, item}, Line: item.Line, Column: item.Column}
 }
 
-// names decodes a mapping whose keys are chosen by the operator.
-func (d *decoder) names(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) {
+// namedEntries decodes a mapping whose keys are chosen by the operator, such as listeners.
+func (d *decoder) namedEntries(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) {
 	v.SetZero() // {} means the same as no key
 	for i, e := range d.entries(n, p) {
 		if isNameJoinedToValue(e) {
@@ -230,14 +233,14 @@ func (d *decoder) names(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p 
 			continue
 		}
 		if afterSecret := i > 0 && isSecret(tag); afterSecret && mayFollowComma(e, n) {
-			d.splitSecret(e, p)
+			d.reportSecretTail(e, p)
 			continue
 		}
 		name := e.key.Value
 		at := p.name(name)
-		d.mark(e, at)
+		d.recordPosition(e, at)
 		if name == "" || strings.ContainsFunc(name, unprintable) {
-			d.add(position{e.key.Line, e.key.Column}, at.text, "a name must not be empty or contain control characters", false)
+			d.add(position{e.key.Line, e.key.Column}, at.text, "a name must not be empty or contain control characters", asError)
 			continue
 		}
 		element := reflect.New(v.Type().Elem()).Elem()
@@ -254,13 +257,13 @@ func (d *decoder) names(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p 
 // scalar expands ${…} in a value and parses it.
 func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) {
 	text := n.Value
-	if tag.Get("kind") != "format" {
+	if tag.Get("kind") != "format" { // In a log format, ${…} is a log variable.
 		expanded, err := d.expand(text)
 		if err != nil {
 			d.errorf(p.text, "%v", err)
 			return
 		}
-		if expanded == text && !d.fits(n, v, tag, p) {
+		if expanded == text && !d.hasYAMLType(n, v, tag, p) {
 			return
 		}
 		if isSecret(tag) {
@@ -273,7 +276,7 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p
 	switch curly := n.Style == 0 && curlyQuoted.MatchString(n.Value); {
 	case curly && err != nil:
 		d.errorf(p.text, "%s", straightQuotes(unlessSecret(n.Value, tag)))
-	case curly: // they may be meant as a part of the value
+	case curly: // The curly quotes may be meant as a part of the value.
 		d.warnf(p.text, "%s", straightQuotes(unlessSecret(n.Value, tag)))
 	case err != nil && strings.Contains(n.Value, fullWidthColon) && d.colonCauses(err, text, v.Type(), tag, p):
 		d.errorf(p.text, "%s", colonInValue(n.Value, tag))
@@ -284,25 +287,25 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p
 	}
 }
 
-// fits compares the YAML type of a value with the expected one.
-func (d *decoder) fits(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) bool {
+// hasYAMLType reports whether the YAML type of n suits v. If not, it records an error.
+func (d *decoder) hasYAMLType(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) bool {
 	quoted := n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) != 0
 	t := v.Type()
 	switch {
 	case n.ShortTag() == "!!bool" && t.Kind() != reflect.Bool:
-		d.errorf(p.text, "expected %s, found %s", wanted(t, tag), n.Value)
+		d.errorf(p.text, "expected %s, found %s", expectedValueText(t, tag), n.Value)
 	case quoted && (t.Kind() == reflect.Bool || t.Kind() == reflect.Int):
-		d.errorf(p.text, "expected %s, found the string %s: remove the quotes", wanted(t, tag), quote(n.Value))
+		d.errorf(p.text, "expected %s, found the string %s: remove the quotes", expectedValueText(t, tag), quote(n.Value))
 	default:
 		return true
 	}
 	return false
 }
 
-func wanted(t reflect.Type, tag reflect.StructTag) string {
+func expectedValueText(t reflect.Type, tag reflect.StructTag) string {
 	switch {
-	case t == reflect.TypeFor[time.Duration]() && wordOf(tag) != "":
-		return wordOf(tag) + " or a duration such as 5s"
+	case t == reflect.TypeFor[time.Duration]() && autoOrOff(tag) != "":
+		return autoOrOff(tag) + " or a duration such as 5s"
 	case t == reflect.TypeFor[time.Duration]():
 		return "a duration such as 5s"
 	case t == reflect.TypeFor[Factor]():
@@ -311,8 +314,8 @@ func wanted(t reflect.Type, tag reflect.StructTag) string {
 		return "a percentage such as 5%"
 	case t.Kind() == reflect.Int64:
 		return "a size such as 64KiB"
-	case wordOf(tag) != "":
-		return "a whole number or " + wordOf(tag)
+	case autoOrOff(tag) != "":
+		return "a whole number or " + autoOrOff(tag)
 	case t.Kind() == reflect.Int:
 		return "a whole number"
 	case t.Kind() == reflect.Bool:
@@ -320,7 +323,7 @@ func wanted(t reflect.Type, tag reflect.StructTag) string {
 	case t == reflect.TypeFor[netip.Prefix]():
 		return "an address range such as 10.0.0.0/8"
 	case tag.Get("one_of") != "":
-		return words(choices(tag))
+		return joinWithOr(choices(tag))
 	}
 	return "a string"
 }

@@ -76,7 +76,8 @@ func (k knownDefaults) of(t reflect.Type) reflect.Value {
 	return v
 }
 
-// setDefaults sets the fields of a section to their default tags. The tag of a section within it overrides the tags of its fields.
+// setDefaults sets the fields of a section to their default tags. A field that is itself a section may have a tag too, such as
+// "{keepalive: 30s}", which overrides that section's own defaults.
 func setDefaults(v reflect.Value) {
 	d := decoder{report: newReport("default tag"), defaults: knownDefaults{}}
 	for _, f := range fieldsOf(v.Type()) {
@@ -89,7 +90,7 @@ func setDefaults(v reflect.Value) {
 			continue
 		}
 		at := path{}.key(f.key)
-		if isScalar(field.Type()) { // not as YAML, since a file may have thousands of endpoints
+		if isScalar(field.Type()) { // Skip the slow YAML parser, since a file may have thousands of endpoints.
 			if err := d.read(text, field, f.tag, at); err != nil {
 				d.errorf(at.text, "%v", err)
 			}

@@ -8,7 +8,7 @@
 //  2. Decode: the document's values override the defaults of the Go types in config.go, and each ${…} is expanded.
 //  3. Check: the rules that depend on several keys or on other files are applied. For example, a listener's upstream must exist.
 //
-// The struct tags in config.go are the only description of the format. Decoding, printing, the JSON Schema and the generated pages of the
+// Struct tags, which config.go explains, define the format. Decoding, printing, the JSON Schema and the generated pages of the
 // manual all read those tags, so they cannot disagree. The package opens no connections and starts no goroutines.
 package configs
 

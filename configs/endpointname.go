@@ -9,7 +9,7 @@ import (
 // maxEndpointName is also what gossip accepts for the name of an announced endpoint.
 const maxEndpointName = 64
 
-// checkEndpointName accepts what cannot be taken for an address, and needs no quotes in a shell.
+// checkEndpointName accepts a single printable word that cannot be taken for an address.
 func checkEndpointName(text string) error {
 	if err := checkPrintable(text, maxEndpointName); err != nil {
 		return err
@@ -23,8 +23,8 @@ func checkEndpointName(text string) error {
 // IsEndpointName reports whether an endpoint may have this name.
 func IsEndpointName(text string) bool { return text != "" && checkEndpointName(text) == nil }
 
-// endpointNames checks that no two endpoints of an upstream have one name, since commands accept it in place of the address.
-func (c *checker) endpointNames(endpoints []Endpoint, path string) {
+// checkEndpointNames checks that no two endpoints of an upstream have one name, since commands accept it in place of the address.
+func (c *checker) checkEndpointNames(endpoints []Endpoint, path string) {
 	first, hosts := map[string]int{}, map[string]string{}
 	for i, endpoint := range endpoints {
 		if address, err := splitAddress(endpoint.Address); err == nil && endpoint.Node != "" {

@@ -17,12 +17,12 @@ func (d *decoder) entries(n *yaml.Node, p path) []entry {
 		at := position{key.Line, key.Column}
 		switch {
 		case key.Kind != yaml.ScalarNode:
-			d.add(at, p.text, fmt.Sprintf("a key must be a string, found %s", kindName(key.Kind)), false)
+			d.add(at, p.text, fmt.Sprintf("a key must be a string, found %s", kindName(key.Kind)), asError)
 		case key.ShortTag() == "!!merge":
 			merged = append(merged, d.merge(value, at, p)...)
 		case first[key.Value] != nil:
 			d.add(at, p.key(key.Value).text, fmt.Sprintf(
-				"is a duplicate of the key on line %d: remove one of them", first[key.Value].Line), false)
+				"is a duplicate of the key on line %d: remove one of them", first[key.Value].Line), asError)
 			d.duplicate = true
 		default:
 			first[key.Value] = key
@@ -46,13 +46,13 @@ func (d *decoder) merge(n *yaml.Node, at position, p path) []entry {
 		var all []entry
 		for _, item := range n.Content {
 			if item.Kind != yaml.MappingNode {
-				d.add(at, p.text, fmt.Sprintf("the merge key << expects sections, found %s", kindName(item.Kind)), false)
+				d.add(at, p.text, fmt.Sprintf("the merge key << expects sections, found %s", kindName(item.Kind)), asError)
 				return nil
 			}
 			all = append(all, d.entries(item, p)...)
 		}
 		return all
 	}
-	d.add(at, p.text, "the merge key << expects a section, found a single value: write <<: *name", false)
+	d.add(at, p.text, "the merge key << expects a section, found a single value: write <<: *name", asError)
 	return nil
 }

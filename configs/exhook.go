@@ -2,7 +2,7 @@ package configs
 
 import "time"
 
-// ExHook makes an upstream treat calls as hooks of EMQX.
+// ExHook makes an upstream treat gRPC calls as hooks of EMQX. Its endpoints are hook servers, which EMQX calls providers.
 type ExHook struct {
 	Hooks          []HookSpec    `yaml:"hooks"`
 	StateFile      string        `yaml:"state_file" kind:"file"` // "": none
@@ -17,13 +17,13 @@ type ExHook struct {
 	CallAs         string        `yaml:"call_as" one_of:"- v2 v3"` // "": negotiated
 	InFlight       InFlight      `yaml:"in_flight"`
 
-	MaxMessageSize int64 `yaml:"max_message_size" default:"4MiB" kind:"size" min:"64KiB" max:"512MiB"` // of a request, and of an answer
+	MaxMessageSize int64 `yaml:"max_message_size" default:"4MiB" kind:"size" min:"64KiB" max:"512MiB"` // For requests and responses.
 }
 
 // HookSpec is a hook that EMQX calls even if no provider has registered it.
 type HookSpec struct {
 	Name   string   `yaml:"name" kind:"hook" required:"write the name of a hook, such as client.authenticate"`
-	Topics []string `yaml:"topics"` // of message hooks; empty: all
+	Topics []string `yaml:"topics"` // Filters for a message hook. Empty means all topics.
 }
 
 // OnFailure is the answer to EMQX if no provider answers in time.

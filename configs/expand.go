@@ -71,8 +71,8 @@ func (d *decoder) lookUp(inner string) (string, error) {
 		return "", fmt.Errorf("%s cannot be expanded: %s", quote("${"+inner+"}"), expandForms)
 	}
 	value, set := os.LookupEnv(name)
-	if name == stateDirectory && !set {
-		value, set = os.LookupEnv(imageStateDirectory)
+	if name == stateDirectoryEnv && !set { // systemd sets this variable. The container image sets a substitute.
+		value, set = os.LookupEnv(imageStateDirectoryEnv)
 	}
 	switch {
 	case hasDefault && value == "":
@@ -90,7 +90,7 @@ func (d *decoder) valueFile(file string) (string, error) {
 		return "", errors.New("${file:} names no file: " + expandForms)
 	}
 	file = d.resolve(file)
-	d.inserted = append(d.inserted, file)
+	d.insertedFiles = append(d.insertedFiles, file)
 	return ReadValue(file)
 }
 

@@ -10,10 +10,10 @@ import (
 type Use int
 
 const (
-	Reads    Use = iota // It creates the file if that may be missing.
-	Appends             // It creates the file if that is missing.
-	Replaces            // It renames a new file in the same directory.
-	Fills               // The path is a directory, which it creates if that is missing.
+	Reads    Use = iota // mqedge reads the file. A missing ticket_keys_file is created first.
+	Appends             // mqedge appends to the file, and creates it if necessary.
+	Replaces            // mqedge renames a new file over it, so the directory must be writable.
+	Fills               // mqedge writes files into this directory, and creates it if necessary.
 	Connects            // The path is a socket.
 )
 
@@ -23,8 +23,8 @@ type FileUse struct {
 	Use       Use
 }
 
-// Files returns the paths in a valid configuration file, including those in ${file:…}. It omits paths with ${VAR:-default}, because a
-// service has other variables than the caller.
+// Files returns the paths in a valid configuration file, including those in ${file:…}, so that `mqedge doctor` can check their permissions.
+// It omits paths with ${VAR:-default}, because the systemd service may have a different environment than this process.
 func Files(file string) []FileUse {
 	data, err := readRegular(file, maxFileSize)
 	if err != nil {
@@ -36,20 +36,21 @@ func Files(file string) []FileUse {
 		return r.uses
 	}
 	if socket := strings.TrimPrefix(c.Gossip.Docker.Socket, "unix://"); filepath.IsAbs(socket) {
-		return append(r.uses, FileUse{"gossip.docker.socket", socket, Connects})
+		return append(r.uses, FileUse{Key: "gossip.docker.socket", Path: socket, Use: Connects})
 	}
 	return r.uses
 }
 
-// recordFiles records the files of a value that has just been decoded from the text.
+// recordFiles records the files that the decoded value v names or was read from. text is the value before ${…} was expanded.
 func (d *decoder) recordFiles(text string, v reflect.Value, tag reflect.StructTag, p path) {
-	for _, file := range d.inserted {
-		d.uses = append(d.uses, FileUse{p.text, file, Reads})
+	for _, file := range d.insertedFiles {
+		d.uses = append(d.uses, FileUse{Key: p.text, Path: file, Use: Reads})
 	}
-	d.inserted = nil
+	d.insertedFiles = nil
 	kind := tag.Get("kind")
 	isPath := (kind == "file" || kind == "log") && filepath.IsAbs(v.String())
-	if !isPath || strings.Contains(text, ":-") {
+	hasVariableDefault := strings.Contains(text, ":-")
+	if !isPath || hasVariableDefault {
 		return
 	}
 	use := Reads
@@ -61,5 +62,5 @@ func (d *decoder) recordFiles(text string, v reflect.Value, tag reflect.StructTa
 	case strings.HasSuffix(p.schema, "state_dir"):
 		use = Fills
 	}
-	d.uses = append(d.uses, FileUse{p.text, v.String(), use})
+	d.uses = append(d.uses, FileUse{Key: p.text, Path: v.String(), Use: use})
 }

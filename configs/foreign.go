@@ -16,7 +16,7 @@ var (
 	ofHAProxy = regexp.MustCompile(`(?m)^(global|defaults|(frontend|backend|listen)[ \t]+\S+)[ \t]*(#.*)?$`)
 )
 
-// Foreign returns the program whose configuration a file is, nginx or haproxy, or "" for every other file. These can be converted.
+// Foreign returns "nginx" or "haproxy" if the file is a configuration of that program, which `mqedge import` can convert, or else "".
 func Foreign(file string) string {
 	data, err := readConfig(file)
 	if err != nil {
@@ -35,8 +35,8 @@ func foreign(data []byte) string {
 	return ""
 }
 
-// foreign reports a configuration of another program, and whether data is one.
-func (r *report) foreign(data []byte) bool {
+// rejectNginxOrHAProxy records an error and returns true if data is a configuration of one of these programs.
+func (r *report) rejectNginxOrHAProxy(data []byte) bool {
 	names := map[string]string{"nginx": "nginx", "haproxy": "HAProxy"}
 	program := foreign(data)
 	if program == "" {
@@ -47,6 +47,6 @@ func (r *report) foreign(data []byte) bool {
 		result = "imported.yaml"
 	}
 	r.add(position{1, 1}, "", fmt.Sprintf("this is a configuration file for %s: convert it with mqedge import %s %s > %s",
-		names[program], program, shellword.Path(r.file), result), false)
+		names[program], program, shellword.Path(r.file), result), asError)
 	return true
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// These phrases of a Key's Value are shortened on the page of keys.
+// [Markdown] shortens these phrases of a Key's Value for docs/reference/keys.md.
 const (
 	offIfOmitted = ", off if omitted"
 	listOf       = "a list; each item is "
@@ -34,13 +34,13 @@ type Key struct {
 // Name returns the last step of the path.
 func (k Key) Name() string { return k.name }
 
-// Named reports whether the section contains sections with names that operators choose. Keys are those of each of these.
+// Named reports whether the section contains sections with names that operators choose. k.Keys then describes one such inner section.
 func (k Key) Named() bool { return k.named }
 
 // Keys returns the whole format as a section without a path.
 func Keys() Key {
 	b := keyBuilder{descriptions: descriptions()}
-	root := b.of(reflect.ValueOf(Default()), "", path{}, "")
+	root := b.describe(reflect.ValueOf(Default()), "", path{}, "")
 	root.Text, root.Value = "the top level of the file", "sections"
 	return root
 }
@@ -58,8 +58,8 @@ type keyBuilder struct {
 	descriptions map[string]string // by the schema form of a path
 }
 
-// of describes a key with the default v; shown is its path for people.
-func (b keyBuilder) of(v reflect.Value, tag reflect.StructTag, p path, shown string) Key {
+// describe returns the Key whose default is v. shown becomes its Path.
+func (b keyBuilder) describe(v reflect.Value, tag reflect.StructTag, p path, shown string) Key {
 	_, required := tag.Lookup("required")
 	k := Key{Path: shown, Text: b.descriptions[p.schema], Required: required, Since: tag.Get("since")}
 	t := v.Type()
@@ -68,7 +68,7 @@ func (b keyBuilder) of(v reflect.Value, tag reflect.StructTag, p path, shown str
 		k.Choices = choices(tag)
 		k.Value = valueText(t, tag)
 	case t.Kind() == reflect.Pointer:
-		inner := b.of(defaultOf(t.Elem()), tag, p, shown)
+		inner := b.describe(defaultOf(t.Elem()), tag, p, shown)
 		inner.Value += offIfOmitted
 		return inner
 	case t.Kind() == reflect.Slice && isScalar(t.Elem()):
@@ -77,17 +77,17 @@ func (b keyBuilder) of(v reflect.Value, tag reflect.StructTag, p path, shown str
 			k.Value = itemOrListOf + valueText(t.Elem(), tag)
 		}
 	case t.Kind() == reflect.Slice:
-		items := b.of(defaultOf(t.Elem()), tag, p.index(0), shown+"[]")
+		items := b.describe(defaultOf(t.Elem()), tag, p.index(0), shown+"[]")
 		k.Value, k.Keys = "a list of sections", items.Keys
 	case t.Kind() == reflect.Map && isScalar(t.Elem()):
 		k.Value, k.Default = "a map from names to strings", "{}"
 	case t.Kind() == reflect.Map:
-		items := b.of(defaultOf(element(t)), "", p.name("*"), shown+".NAME")
+		items := b.describe(defaultOf(element(t)), "", p.name("*"), shown+".NAME")
 		k.Value, k.Keys, k.named = "a map from names of your choice to sections", items.Keys, true
 	default:
 		k.Value = "a section"
 		for _, f := range fieldsOf(t) {
-			key := b.of(v.Field(f.index), f.tag, p.key(f.key), join(shown, f.key))
+			key := b.describe(v.Field(f.index), f.tag, p.key(f.key), join(shown, f.key))
 			key.name = f.key
 			k.Keys = append(k.Keys, key)
 		}
@@ -130,11 +130,11 @@ func valueText(t reflect.Type, tag reflect.StructTag) string {
 		for i, word := range list {
 			list[i] = cmp.Or(word, `""`)
 		}
-		return words(list)
+		return joinWithOr(list)
 	default:
 		return cmp.Or(kindTexts()[tag.Get("kind")], "a string")
 	}
-	if word := wordOf(tag); word != "" {
+	if word := autoOrOff(tag); word != "" {
 		text = word + " or " + text
 	}
 	switch {
@@ -233,11 +233,11 @@ func (k Key) unknown(text string, at Key, rest string) error {
 	case len(at.Keys) == 0:
 		return fmt.Errorf("there is no key %s: %s is not a section", quote(text), at.Path)
 	case len(elsewhere) > 0:
-		return fmt.Errorf("there is no key %s: did you mean %s?", quote(text), words(elsewhere))
+		return fmt.Errorf("there is no key %s: did you mean %s?", quote(text), joinWithOr(elsewhere))
 	case like != "" && at.named:
 		return fmt.Errorf("there is no key %s: did you mean %s.NAME.%s?", quote(text), at.Path, like)
 	case like != "":
 		return fmt.Errorf("there is no key %s: did you mean %s?", quote(text), join(at.Path, like))
 	}
-	return fmt.Errorf("there is no key %s: the keys of %s are %s", quote(text), cmp.Or(at.Path, "the file"), words(here))
+	return fmt.Errorf("there is no key %s: the keys of %s are %s", quote(text), cmp.Or(at.Path, "the file"), joinWithOr(here))
 }

@@ -45,7 +45,7 @@ func (c *checker) removeEmptyKubernetes(u *Upstream, path string) {
 		return
 	}
 	if *u.Kubernetes != defaults[Kubernetes]() && !c.failed(path) && !c.failed(path+".service") {
-		c.missing(path+".service", "write the name of the Service that selects the pods, such as emqx-headless")
+		c.reportMissing(path+".service", "write the name of the Service that selects the pods, such as emqx-headless")
 	}
 	u.Kubernetes = nil
 }

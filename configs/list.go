@@ -16,15 +16,16 @@ import (
 )
 
 const (
-	// maxListFile is enough for a million names of 250 characters. It prevents that a wrong path keeps the process busy.
+	// maxListFile is enough for a million names of 250 characters. It stops mqedge from parsing a huge file that was named by mistake.
 	maxListFile = 256 << 20
-	// maxListText is the size up to which the text of a list is kept for an upgrade.
+	// maxListText is the size up to which a list's text is kept in memory. In an upgrade, the next process uses that text if the file is
+	// just being rewritten. With a larger list, the upgrade then fails.
 	maxListText = 1 << 20
 	// maxListProblems is how many errors, and how many warnings, are described for a file. The others are only counted.
 	maxListProblems = 100
 )
 
-// ListFormat says how the lines of a list file become a condition on a T.
+// ListFormat parses a list file, such as a deny_file, which has one value per line. The result is a condition that matches a client's T.
 type ListFormat[T any] struct {
 	Name  string
 	parse func(lines *listLines, capacity int) (values route.Condition[T], count int, err error)
@@ -32,7 +33,9 @@ type ListFormat[T any] struct {
 
 // NameList is the format for client ids, user names and common names.
 func NameList() ListFormat[string] {
-	return patternList("names", func(string) string { return "" }, func(name string) string { return name })
+	noMistake := func(string) string { return "" }
+	unchanged := func(name string) string { return name }
+	return patternList("names", noMistake, unchanged)
 }
 
 // HostList is the format for host names.
@@ -41,14 +44,14 @@ func HostList() ListFormat[string] { return patternList("hosts", hostMistake, ro
 // AddressList is the format for addresses and ranges.
 func AddressList() ListFormat[netip.Addr] { return networkList("addresses", parseNetworks) }
 
-// AllowedList is [AddressList] for those who may connect, which must not be empty.
+// AllowedList is the format for an allow_file. Unlike [AddressList], it rejects an empty list.
 func AllowedList() ListFormat[netip.Addr] { return networkList("allowed", parseAllowed) }
 
-func patternList(name string, check, normalize func(string) string) ListFormat[string] {
+func patternList(name string, findMistake, normalize func(string) string) ListFormat[string] {
 	return ListFormat[string]{name, func(lines *listLines, capacity int) (route.Condition[string], int, error) {
 		patterns := new(route.Patterns)
 		patterns.Grow(capacity)
-		count, err := parseNames(lines, check, func(name string) { patterns.Add(normalize(name)) })
+		count, err := parseNames(lines, findMistake, func(name string) { patterns.Add(normalize(name)) })
 		return patterns, count, err
 	}}
 }
@@ -72,7 +75,8 @@ func (f ListFormat[T]) Load(files *filecache.Cache, file string) (*listfile.Cont
 
 // Parse is Load for text that was already read.
 func (f ListFormat[T]) Parse(file string, data []byte) *listfile.Content[T] {
-	c, _ := f.read(file, bytes.NewReader(data), filecache.VersionOf(data), func(int64) error { return nil }) // Memory can always be read.
+	reserveNothing := func(int64) error { return nil }
+	c, _ := f.read(file, bytes.NewReader(data), filecache.VersionOf(data), reserveNothing) // Reading a byte slice cannot fail.
 	return c
 }
 
@@ -81,6 +85,7 @@ func (f ListFormat[T]) read(file string, text io.ReaderAt, v filecache.Version, 
 	c := &listfile.Content[T]{Shape: listfile.Shape{Version: v}}
 	capacity, cost := 0, min(v.Size, maxListText)
 	for _, line := range newListLines(file, text, v.Size).all() {
+		// A comment shows that a list without values was emptied on purpose. In address lists, ";" begins a comment too.
 		c.HasComment = c.HasComment || bytes.ContainsAny(line, "#;[")
 		if line[0] != '#' {
 			capacity, cost = capacity+1, cost+route.PatternMemory(line)
@@ -97,7 +102,7 @@ func (f ListFormat[T]) read(file string, text io.ReaderAt, v filecache.Version, 
 	}
 	lines := newListLines(file, text, v.Size)
 	values, count, err := f.parse(lines, capacity)
-	c.Mistakes, c.Warnings, c.EndsLine = err, lines.doubts.all(), !lines.unterminated
+	c.Mistakes, c.Warnings, c.EndsLine = err, lines.warnings.all(), !lines.unterminated
 	if err == nil {
 		c.Values, c.Empty = values, count == 0
 	}
@@ -147,7 +152,8 @@ func checkList[T any](c *checker, path, file string, format ListFormat[T]) {
 	switch {
 	case err == nil:
 		warnings, err = content.Warnings, content.Mistakes
-	case errors.Is(err, watch.ErrPostponed) && content != nil: // The list is in use and keeps its content, so the rest can be reloaded.
+	case errors.Is(err, watch.ErrPostponed) && content != nil:
+		// There is no memory to parse the changed file now. Its previous content stays in use, so the reload need not fail.
 		warnings, err = []string{err.Error()}, nil
 	}
 	if err != nil {

@@ -18,15 +18,15 @@ const maxListLine = 256 << 10
 // listLines is one pass through a list file, which has one value on each line. Warnings are about lines that can be used but probably do
 // not say what their author meant. Both errors and warnings name the file, the line and a remedy.
 type listLines struct {
-	text         io.Reader
-	order        binary.ByteOrder // That of UTF-16, or nil.
-	errs, doubts listProblems
-	unterminated bool // The last line has no line end.
+	text           io.Reader
+	utf16Order     binary.ByteOrder // It is nil unless the file is UTF-16.
+	errs, warnings listProblems
+	unterminated   bool // The last line has no line end.
 }
 
 func newListLines(file string, content io.ReaderAt, size int64) *listLines {
-	l := &listLines{errs: listProblems{file: file}, doubts: listProblems{file: file}}
-	l.text, l.order = textfile.NewReader(content, size)
+	l := &listLines{errs: listProblems{file: file}, warnings: listProblems{file: file}}
+	l.text, l.utf16Order = textfile.NewReader(content, size)
 	return l
 }
 

@@ -7,35 +7,35 @@ import (
 	"strings"
 )
 
-// literalLine turns off the warnings about punctuation for the lines after it. It is a comment, so earlier versions accept it too.
+// literalLine turns off the warnings about punctuation for the lines after it. It is a comment, so older versions accept it too.
 const literalLine = "# mqedge: literal"
 
 // parseNames passes each name to add, and returns their number. Nearly every character is legal in a name, so a line is always used as it is
-// written, and whatever looks like the syntax of another format only causes a warning. So does the mistake that check describes.
-func parseNames(lines *listLines, check func(name string) string, add func(name string)) (count int, err error) {
-	errs, doubts, order, literal := &lines.errs, &lines.doubts, lines.order, false
+// written, and whatever looks like the syntax of another format only causes a warning. findMistake returns a further warning, or "".
+func parseNames(lines *listLines, findMistake func(name string) string, add func(name string)) (count int, err error) {
+	errs, warnings, utf16Order, literal := &lines.errs, &lines.warnings, lines.utf16Order, false
 	for number, text := range lines.all() {
 		line := string(text)
 		if line[0] == '#' {
 			literal = literal || line == literalLine
-			if mistake := swallowedLines(line, order); mistake != "" {
-				doubts.add(number, quote(line)+" "+mistake)
+			if mistake := appendedUTF8Mistake(line, utf16Order); mistake != "" {
+				warnings.add(number, quote(line)+" "+mistake)
 			}
 			continue
 		}
 		if strings.ContainsFunc(line, unprintable) {
-			errs.add(number, quote(line)+" "+cmp.Or(encodingMistake(line, order), controlMistake(line)))
+			errs.add(number, quote(line)+" "+cmp.Or(encodingMistake(line, utf16Order), controlMistake(line)))
 			continue
 		}
-		mistake := encodingMistake(line, order)
+		mistake := encodingMistake(line, utf16Order)
 		if mistake == "" && !literal {
-			mistake = cmp.Or(mistakeInName(line).forList(), check(line), headerMistake(line, count == 0))
-			if mistake != "" && len(doubts.messages) == 0 {
+			mistake = cmp.Or(mistakeInName(line).forList(), findMistake(line), headerMistake(line, count == 0))
+			if mistake != "" && len(warnings.messages) == 0 {
 				mistake += fmt.Sprintf(" (if names really look like this, put the line %q before them)", literalLine)
 			}
 		}
 		if mistake != "" {
-			doubts.add(number, quote(line)+" "+mistake)
+			warnings.add(number, quote(line)+" "+mistake)
 		}
 		add(line)
 		count++

@@ -23,12 +23,12 @@ func ReadAllowed(file string) (networks []netip.Prefix, err error) {
 // and invisible characters cannot be a part of an address, so they are ignored. Anything else on a line is an error, because it may change
 // the meaning.
 func parseNetworks(lines *listLines, add func(netip.Prefix)) (count int, err error) {
-	errs, doubts, order := &lines.errs, &lines.doubts, lines.order
+	errs, warnings, utf16Order := &lines.errs, &lines.warnings, lines.utf16Order
 	for number, text := range lines.all() {
 		line := string(text)
-		if mistake := swallowedLines(line, order); mistake != "" {
+		if mistake := appendedUTF8Mistake(line, utf16Order); mistake != "" { // UTF-8 text was appended to a UTF-16 file.
 			if line[0] == '#' {
-				doubts.add(number, quote(line)+" "+mistake)
+				warnings.add(number, quote(line)+" "+mistake)
 			} else {
 				errs.add(number, quote(line)+" "+mistake)
 			}

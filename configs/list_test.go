@@ -36,7 +36,7 @@ func linesOf(data []byte) *listLines {
 func checkedNamesIn(data []byte, check func(string) string) (names, warnings []string, err error) {
 	lines := linesOf(data)
 	_, err = parseNames(lines, check, func(name string) { names = append(names, name) })
-	return names, lines.doubts.all(), err
+	return names, lines.warnings.all(), err
 }
 
 func namesIn(data []byte) (names, warnings []string, err error) {
@@ -50,7 +50,7 @@ func hostsIn(data []byte) (names, warnings []string, err error) {
 func networksIn(data []byte) (networks []netip.Prefix, warnings []string, err error) {
 	lines := linesOf(data)
 	_, err = parseNetworks(lines, func(p netip.Prefix) { networks = append(networks, p) })
-	return networks, lines.doubts.all(), err
+	return networks, lines.warnings.all(), err
 }
 
 func TestNamesAreReadInEveryEncodingAndWithEveryLineEnd(t *testing.T) {

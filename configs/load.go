@@ -52,19 +52,20 @@ func Load(file string, more ...Check) (*Config, Problems) {
 	return LoadWith(filecache.New(nil), file, more...)
 }
 
-// LoadWith is Load for a process that serves: it keeps to the memory of files, and leaves the parsed lists, CAs and CRLs there.
-func LoadWith(files *filecache.Cache, file string, more ...Check) (*Config, Problems) {
+// LoadWith is Load for a running edge. It stays within the memory budget of the cache, and stores the parsed list files, CAs and CRLs in
+// the cache.
+func LoadWith(cache *filecache.Cache, file string, more ...Check) (*Config, Problems) {
 	data, err := readConfig(file)
 	if err == nil {
-		if err = files.ReserveConfiguration(parseCost(data)); err != nil {
-			err = fmt.Errorf("reading the file is %w", err)
+		if err = cache.ReserveConfiguration(parseCost(data)); err != nil {
+			err = fmt.Errorf("reading the file is %w", err) // err begins with "postponed for lack of memory".
 		}
 	}
 	if err != nil {
 		return nil, Problems{{File: file, Line: 1, Column: 1, Message: err.Error()}}
 	}
 	r := newReport(file)
-	cfg := parse(r, files, file, data, more)
+	cfg := parse(r, cache, file, data, more)
 	r.warnOfUnwritablePaths()
 	return r.result(cfg)
 }
@@ -72,7 +73,7 @@ func LoadWith(files *filecache.Cache, file string, more ...Check) (*Config, Prob
 // parseCost estimates the memory for parsing a configuration and making its routes. It depends on the number of keys and values, which
 // YAML separates by spaces and commas.
 func parseCost(data []byte) int64 {
-	const perWord = 1 << 10 // Between 500 and 900 bytes were measured, with garbage.
+	const perWord = 1 << 10 // Between 500 and 900 bytes were measured, including uncollected garbage.
 	words := 0
 	for line := range bytes.Lines(data) {
 		if !bytes.HasPrefix(bytes.TrimSpace(line), []byte("#")) {
@@ -136,7 +137,8 @@ func parse(r *report, files *filecache.Cache, name string, data []byte, more []C
 	c := checker{report: r, cfg: cfg, now: time.Now(), files: files}
 	decoded := len(r.problems)
 	c.run()
-	r.problems = append(r.problems[:decoded], slices.DeleteFunc(r.problems[decoded:], r.follows)...)
+	// Drop the checker's problems that may only result from a decoding error, such as a missing key in a section that was skipped.
+	r.problems = append(r.problems[:decoded], slices.DeleteFunc(r.problems[decoded:], r.isFollowOn)...)
 	for _, check := range more {
 		check(cfg, Reporter{r})
 	}
@@ -146,11 +148,11 @@ func parse(r *report, files *filecache.Cache, name string, data []byte, more []C
 // decode returns the values of a file, or nil if it is not a YAML document.
 func decode(r *report, name string, data []byte) *Config {
 	data = textfile.Decode(data)
-	if r.foreign(data) {
+	if r.rejectNginxOrHAProxy(data) {
 		return nil
 	}
 	if at, message := checkText(data); message != "" {
-		r.add(at, "", message, false)
+		r.add(at, "", message, asError)
 		return nil
 	}
 	root := r.document(data)
@@ -169,6 +171,7 @@ func decode(r *report, name string, data []byte) *Config {
 	return &cfg
 }
 
+// readConfig reads up to one byte more than maxFileSize, so that checkText can reject a file that is too large.
 func readConfig(file string) ([]byte, error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -190,33 +193,33 @@ func (r *report) document(data []byte) *yaml.Node {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	first, err := nextDocument(decoder)
 	if err == io.EOF || err == nil && isNull(first.Content[0]) {
-		r.add(position{1, 1}, "", "the file contains no configuration: it needs at least listeners and upstreams", false)
+		r.add(position{1, 1}, "", "the file contains no configuration: it needs at least listeners and upstreams", asError)
 		return nil
 	}
 	if err != nil {
-		r.syntax(data)
+		r.addSyntaxError(data)
 		return nil
 	}
 	second, err := nextDocument(decoder)
 	if err == nil {
 		r.add(position{second.Line, second.Column}, "",
-			"a second YAML document begins here, but only one is allowed: remove the --- line", false)
+			"a second YAML document begins here, but only one is allowed: remove the --- line", asError)
 		return nil
 	}
 	if err != io.EOF {
-		r.syntax(data)
+		r.addSyntaxError(data)
 		return nil
 	}
 	return first.Content[0]
 }
 
-// syntax reports the mistake in a file that the parser has refused.
-func (r *report) syntax(data []byte) {
+// addSyntaxError reports the mistake in a file that the parser has refused.
+func (r *report) addSyntaxError(data []byte) {
 	at, message := newSyntaxSearch(data).explain()
-	r.add(at, "", message, false)
+	r.add(at, "", message, asError)
 }
 
-// nextDocument returns io.EOF after the last one.
+// nextDocument returns io.EOF after the last document.
 func nextDocument(decoder *yaml.Decoder) (node *yaml.Node, err error) {
 	// The YAML parser panics on some invalid input.
 	defer func() {

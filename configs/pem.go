@@ -8,14 +8,20 @@ import (
 	"github.com/mqedge/mqedge/certs"
 )
 
-// keyPair checks a certificate and its key, which are cert_file and key_file below path. Empty names are ignored.
-func (c *checker) keyPair(certFile, keyFile, path string, upstream bool) {
+// The values of isForEndpoints, which says whether a file is for connections from clients or for connections to servers.
+const (
+	forClients   = false
+	forEndpoints = true
+)
+
+// checkKeyPair checks a certificate and its key, which are cert_file and key_file below path. Empty names are ignored.
+func (c *checker) checkKeyPair(certFile, keyFile, path string, isForEndpoints bool) {
 	certPath, keyPath := path+".cert_file", path+".key_file"
-	chain := c.certificates(certFile, certPath)
+	chain := c.loadCertificates(certFile, certPath)
 	if chain != nil {
-		c.expiries(certPath, certs.ChainExpiries(certFile, chain, upstream))
+		c.checkExpiries(certPath, certs.ChainExpiries(certFile, chain, isForEndpoints))
 	}
-	if upstream {
+	if isForEndpoints {
 		if err := certs.CheckClientUsage(certFile, chain); err != nil {
 			c.warnf(certPath, "%v", err)
 		}
@@ -39,8 +45,8 @@ func (c *checker) keyPair(certFile, keyFile, path string, upstream bool) {
 	}
 }
 
-// issuer warns if a server's certificate seems to lack its intermediate CA. clientCAFile may have the root of a private CA, or be empty.
-func (c *checker) issuer(certFile, clientCAFile, path string) {
+// checkIssuer warns if a server's certificate seems to lack its intermediate CA. clientCAFile may have a private root CA, or be empty.
+func (c *checker) checkIssuer(certFile, clientCAFile, path string) {
 	chain, _ := certs.ReadCertificates(certFile) // The errors of both files are reported at their keys.
 	var known []*x509.Certificate
 	if clientCAFile != "" {
@@ -51,8 +57,8 @@ func (c *checker) issuer(certFile, clientCAFile, path string) {
 	}
 }
 
-// certificates returns the certificates of a PEM file, or nil after reporting an error.
-func (c *checker) certificates(file, path string) []*x509.Certificate {
+// loadCertificates returns the certificates of a PEM file, or nil after reporting an error.
+func (c *checker) loadCertificates(file, path string) []*x509.Certificate {
 	if file == "" {
 		return nil
 	}
@@ -63,8 +69,8 @@ func (c *checker) certificates(file, path string) []*x509.Certificate {
 	return chain
 }
 
-// authorities returns the certificates of a file of CAs.
-func (c *checker) authorities(file, path string) []*x509.Certificate {
+// loadCAs returns the certificates of a file of CAs.
+func (c *checker) loadCAs(file, path string) []*x509.Certificate {
 	if file == "" {
 		return nil
 	}
@@ -80,13 +86,14 @@ func (c *checker) authorities(file, path string) []*x509.Certificate {
 	return cas
 }
 
-// serverCAs checks a file of CAs by which mqedge verifies the servers that it connects to.
-func (c *checker) serverCAs(file, path string) {
-	c.expiries(path, certs.CAExpiries(file, c.authorities(file, path), 0, true))
+// checkServerCAs checks a file of CAs by which mqedge verifies the servers that it connects to.
+func (c *checker) checkServerCAs(file, path string) {
+	const noGrace = 0
+	c.checkExpiries(path, certs.CAExpiries(file, c.loadCAs(file, path), noGrace, forEndpoints))
 }
 
-// revocationList checks a file of CRLs. If cas is nil, signatures are not checked.
-func (c *checker) revocationList(file, caFile, path string, cas []*x509.Certificate, grace time.Duration) {
+// checkCRLs checks a file of CRLs. If cas is nil, signatures are not checked.
+func (c *checker) checkCRLs(file, caFile, path string, cas []*x509.Certificate, grace time.Duration) {
 	lists, err := certs.LoadCRLs(c.files, file, caFile)
 	if err != nil {
 		c.errorf(path, "%v", err)
@@ -96,11 +103,11 @@ func (c *checker) revocationList(file, caFile, path string, cas []*x509.Certific
 		c.warnf(path, "several CAs are named %s, and the one with the serial number %x has signed no CRL, so none of its certificates is revoked: "+
 			"add a CRL that is signed with its key and lists its revoked certificates, if any", ca.Subject, ca.SerialNumber)
 	}
-	c.expiries(path, certs.CRLExpiries(file, lists, cas, grace))
+	c.checkExpiries(path, certs.CRLExpiries(file, lists, cas, grace))
 }
 
-// expiries warns of what has expired in a file, or will do so soon.
-func (c *checker) expiries(path string, all certs.Expiries) {
+// checkExpiries warns of what has expired in a file, or will do so soon.
+func (c *checker) checkExpiries(path string, all certs.Expiries) {
 	for _, e := range all.Relevant(c.now) {
 		if urgency, message, remedy := e.Check(c.now); urgency != certs.Fine {
 			c.warnf(path, "%s: %s", message, remedy)

@@ -11,14 +11,14 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// YAML returns the whole configuration, including defaults and passwords. Parsing it returns an equal Config. Empty conditions are left out,
-// because they would cause warnings, and so are defaults that would have an effect if they were written.
+// YAML returns the whole configuration, including defaults and passwords. Parsing it returns an equal Config. It omits empty restrictions,
+// such as `allow: []`, which would cause warnings. It also omits unset keys such as drain.over, whose mere presence has an effect.
 func (c *Config) YAML() []byte { return printer{}.file(c) }
 
-// Public is YAML without the values of the fields that are tagged as secrets. It has the keys that YAML leaves out, because clients of the API
-// rely on these fields.
+// Public is like [Config.YAML], but hides the values that are tagged as secrets. It includes the keys which that method omits, because
+// clients of the API rely on them.
 func (c *Config) Public() []byte {
-	return printer{allKeys: true, hideSecrets: true}.file(c.withQueuesInForce())
+	return printer{allKeys: true, hideSecrets: true}.file(c.withEffectiveQueues())
 }
 
 // printer writes values as in a file.
@@ -57,8 +57,9 @@ func (p printer) node(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.MappingNode}
 	for _, f := range fieldsOf(v.Type()) {
 		value := v.Field(f.index)
-		written, recorded := f.written(v)
-		leftOut := f.restricts() && empty(value) || recorded && !written
+		written, presenceMatters := f.written(v)
+		isEmptyRestriction := f.restricts() && empty(value)
+		leftOut := isEmptyRestriction || presenceMatters && !written
 		if value.Kind() == reflect.Pointer && value.IsNil() || leftOut && !p.allKeys {
 			continue
 		}
@@ -83,7 +84,7 @@ func (p printer) list(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 }
 
 func printedScalar(v reflect.Value, tag reflect.StructTag) *yaml.Node {
-	if word := wordOf(tag); word != "" && v.Int() == wordValue {
+	if word := autoOrOff(tag); word != "" && v.Int() == keywordValue {
 		return text(word)
 	}
 	switch value := v.Interface().(type) {
@@ -106,7 +107,7 @@ func printedScalar(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 	case bool:
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: fmt.Sprint(value)}
 	case string:
-		if tag.Get("kind") == "format" { // the one value that is not expanded
+		if tag.Get("kind") == "format" { // ${…} is not expanded in a log format, so it needs no escaping.
 			return text(value)
 		}
 		return text(escape(value))

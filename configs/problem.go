@@ -72,6 +72,12 @@ func newReport(file string) *report {
 	return &report{file: file, broken: map[string]bool{}, unread: map[string]bool{}, at: map[string]position{}}
 }
 
+// The values for the last argument of [report.add].
+const (
+	asError   = false
+	asWarning = true
+)
+
 func (r *report) add(at position, path, message string, warning bool) {
 	r.problems = append(r.problems, Problem{
 		File: r.file, Line: at.line, Column: at.column, Path: path, Message: message, Warning: warning,
@@ -84,7 +90,7 @@ func (r *report) add(at position, path, message string, warning bool) {
 // errorf reports a mistake in the value at path, or its absence. The position of a missing value is that of the nearest section.
 func (r *report) errorf(path, format string, args ...any) {
 	at, path := r.place(path)
-	r.add(at, path, fmt.Sprintf(format, args...), false)
+	r.add(at, path, fmt.Sprintf(format, args...), asError)
 }
 
 // errorfOnce is errorf unless there is already an error for the value.
@@ -97,7 +103,7 @@ func (r *report) errorfOnce(path, format string, args ...any) {
 // warnf is errorf for a mistake with which the file can still be used.
 func (r *report) warnf(path, format string, args ...any) {
 	at, path := r.place(path)
-	r.add(at, path, fmt.Sprintf(format, args...), true)
+	r.add(at, path, fmt.Sprintf(format, args...), asWarning)
 }
 
 // failed reports whether there is an error for path, so that its value must not be used.
@@ -134,8 +140,8 @@ func (r *report) place(path string) (position, string) {
 	}
 }
 
-// follows reports whether a problem of the checker may only be there because a part of the file was skipped.
-func (r *report) follows(p Problem) bool {
+// isFollowOn reports whether a problem of the checker may only be there because a part of the file was skipped.
+func (r *report) isFollowOn(p Problem) bool {
 	for i, c := range p.Path {
 		if (c == '.' || c == '[') && r.unread[p.Path[:i]] {
 			return true

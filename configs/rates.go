@@ -1,8 +1,10 @@
 package configs
 
+// A listener has two rate limits, connect_rate and tls.full_handshakes. Each has a queue in which excess clients wait.
+
 const (
-	// defaultQueueSeconds is how long a rate takes to empty its default queue. In a storm both queues are full, so longer ones would spend
-	// the rate on devices that are about to give up.
+	// defaultQueueSeconds is how long a rate limit takes to empty its default queue. In a reconnect storm, a device waits through both
+	// full queues. With longer queues, it would be admitted just as it times out.
 	defaultQueueSeconds = 1
 	// maxQueue is the longest queue that a file may ask for.
 	maxQueue = 1_000_000
@@ -10,8 +12,8 @@ const (
 
 func (r Rate) hasDefaultQueue() bool { return r.PerSecond > 0 && !r.QueueWritten }
 
-// Rates returns connect_rate and tls.full_handshakes with the queues that are in force. A rate has a queue by default, because without
-// one it goes to the clients that try most often.
+// Rates returns connect_rate and tls.full_handshakes with their default queue lengths filled in. A queue lets IP networks take turns.
+// Without one, the few clients that retry fastest would use up the whole rate.
 func (l *Listener) Rates() (connects, handshakes Rate) {
 	connects = l.ConnectRate
 	if l.TLS != nil {
@@ -29,8 +31,8 @@ func (l *Listener) Rates() (connects, handshakes Rate) {
 	return connects, handshakes
 }
 
-// queueCapacity returns how many clients may wait for both rates by default. They count towards limits that are not fair between
-// networks, so they must leave more than half of each limit to others.
+// queueCapacity returns how many clients may wait in both queues together by default. Waiting clients count towards max_half_open and
+// max_connections, which are not fair between networks, so they must leave more than half of each limit to other clients.
 func (l *Listener) queueCapacity() int {
 	capacity := maxQueue
 	for _, limit := range []int{l.MaxHalfOpen, l.MaxConnections} {
@@ -41,8 +43,8 @@ func (l *Listener) queueCapacity() int {
 	return capacity
 }
 
-// withQueuesInForce returns a copy for readers, to whom a 0 in place of a default queue would say that there is none.
-func (c *Config) withQueuesInForce() *Config {
+// withEffectiveQueues returns a copy for display, with the default queue lengths filled in. A printed 0 would suggest no queue.
+func (c *Config) withEffectiveQueues() *Config {
 	shown := *c
 	shown.Listeners = make(map[string]*Listener, len(c.Listeners))
 	for name, original := range c.Listeners {

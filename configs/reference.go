@@ -15,13 +15,13 @@ var reference []byte
 
 var commentedKey = regexp.MustCompile(`(?m)^( *)#([a-z_-])`)
 
-// fullReference returns the reference file with all keys that are commented out: "#key" without a space is one.
+// fullReference returns the reference file with all keys uncommented. "#key", without a space, is a commented-out key.
 func fullReference() []byte {
 	return commentedKey.ReplaceAll(reference, []byte("$1$2"))
 }
 
-// descriptions returns the comments of the reference file by the schema form of their paths: the comment on the line of the key, or else the
-// lines above it.
+// descriptions returns each key's comment in the reference file, by generic path such as listeners.*.bind. That is the comment on the key's
+// line, or else the lines above it.
 func descriptions() map[string]string {
 	text := fullReference()
 	var root yaml.Node

@@ -5,40 +5,42 @@ import (
 	"strings"
 )
 
+// restricts reports whether the key selects clients or peers, as allow or a route's sni does.
 func (f field) restricts() bool { return f.tag.Get("restricts") != "" }
 
-// restriction is the same for the keys that form one restriction: a list and its file, or path and exact_path.
-func (f field) restriction() string {
+// restrictionName returns the common name of keys that select together: "sni" for sni and sni_file, or "path" for path and exact_path.
+func (f field) restrictionName() string {
 	return strings.TrimPrefix(strings.TrimSuffix(f.key, "_file"), "exact_")
 }
 
-// emptyRestrictions warns of keys that are written but select everybody because they are empty. Someone who removes the last name from a list
-// expects the opposite. It cannot be an error or select nobody, because earlier versions printed configurations with all of these keys.
+// checkEmptyRestrictions warns of keys such as `allow: []`, which select everybody because they are empty. An operator who removes a list's
+// last item expects the opposite. But older versions printed configurations with all these keys empty, and such files must keep
+// working. So an empty key can neither be an error nor select nobody.
 //
-// The keys of written are those in the section, and its values tell whether they have a problem already.
-func (d *decoder) emptyRestrictions(v reflect.Value, fields []field, written map[string]bool, p path) {
-	settled := map[string]bool{}
+// hasProblem has an entry for each key that the section contains. The entry is true if decoding that key reported a problem.
+func (d *decoder) checkEmptyRestrictions(v reflect.Value, fields []field, hasProblem map[string]bool, p path) {
+	skip := map[string]bool{} // The restrictions that have a value or a problem, or are already in emptyKeys.
 	for _, f := range fields {
-		if f.restricts() && (written[f.key] || !empty(v.Field(f.index))) {
-			settled[f.restriction()] = true
+		if f.restricts() && (hasProblem[f.key] || !empty(v.Field(f.index))) {
+			skip[f.restrictionName()] = true
 		}
 	}
-	var keys []string
+	var emptyKeys []string
 	for _, f := range fields {
-		restriction := f.restriction()
-		if _, ok := written[f.key]; ok && f.restricts() && !settled[restriction] {
-			keys, settled[restriction] = append(keys, f.key), true
+		restriction := f.restrictionName()
+		if _, isWritten := hasProblem[f.key]; isWritten && f.restricts() && !skip[restriction] {
+			emptyKeys, skip[restriction] = append(emptyKeys, f.key), true
 		}
 	}
-	if len(keys) == 0 || d.unread[p.text] {
+	if len(emptyKeys) == 0 || d.unread[p.text] {
 		return
 	}
 	others, remedy := "", "add a value, or remove the key if that is intended"
-	if len(keys) > 1 {
-		others = " (as well as " + strings.Join(keys[1:], ", ") + ")"
+	if len(emptyKeys) > 1 {
+		others = " (as well as " + strings.Join(emptyKeys[1:], ", ") + ")"
 	}
 	if v.Type() == reflect.TypeFor[Route]() {
 		remedy += "; if no client should take this route, remove the route"
 	}
-	d.warnf(p.key(keys[0]).text, "is empty%s, so it restricts nothing and every client matches: %s", others, remedy)
+	d.warnf(p.key(emptyKeys[0]).text, "is empty%s, so it restricts nothing and every client matches: %s", others, remedy)
 }

@@ -112,7 +112,7 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 	case "announced":
 		return text, checkAnnounced(text)
 	case "engine":
-		return text, checkEngine(text)
+		return text, checkDockerSocket(text)
 	case "ip":
 		return text, checkAnnouncedIP(text)
 	case "resolver":
@@ -128,7 +128,7 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 	case "topic_prefix":
 		return text, checkTopicPrefix(text)
 	case "member":
-		return text, checkMember(text)
+		return text, checkMemberName(text)
 	case "metadata":
 		return text, checkMetadata(text)
 	case "certificate_name":
@@ -173,14 +173,14 @@ func checkChoice(text string, list []string) error {
 		word = cmp.Or(word, `""`)
 		named = append(named, word)
 	}
-	return fmt.Errorf("%s is not one of %s%s", quote(text), words(named), didYouMean(text, list, ""))
+	return fmt.Errorf("%s is not one of %s%s", quote(text), joinWithOr(named), didYouMean(text, list, ""))
 }
 
 // parseNumber parses a duration, a size or a count, depending on the type and the tag.
 func parseNumber(text string, t reflect.Type, tag reflect.StructTag) (int64, error) {
-	word := wordOf(tag)
+	word := autoOrOff(tag)
 	if word != "" && text == word {
-		return wordValue, nil
+		return keywordValue, nil
 	}
 	parse, show := parseCount, func(n int64) string { return strconv.FormatInt(n, 10) }
 	switch {

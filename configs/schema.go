@@ -11,7 +11,7 @@ import (
 // Schema returns a JSON Schema (draft 2020-12) of the file, for editors. Parse also finds mistakes that a schema cannot describe.
 func Schema() []byte {
 	b := schemaBuilder{descriptions: descriptions()}
-	schema := b.of(reflect.ValueOf(Default()), "", path{})
+	schema := b.describe(reflect.ValueOf(Default()), "", path{})
 	schema["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	schema["title"] = "mqedge configuration"
 	schema["$defs"] = object{
@@ -43,8 +43,8 @@ type schemaBuilder struct {
 	descriptions map[string]string // by the schema form of a path
 }
 
-// of describes values with the default v. Items of lists and values with names that operators choose have no default.
-func (b schemaBuilder) of(v reflect.Value, tag reflect.StructTag, p path) object {
+// describe returns the schema of a key whose default is v, with its description. List items get no default.
+func (b schemaBuilder) describe(v reflect.Value, tag reflect.StructTag, p path) object {
 	s := b.shape(v, tag, p)
 	if description := b.descriptions[p.schema]; description != "" {
 		s["description"] = description
@@ -70,7 +70,7 @@ func (b schemaBuilder) shape(v reflect.Value, tag reflect.StructTag, p path) obj
 			return s // ${…} is a valid text
 		}
 		allowed := []any{s, object{"$ref": "#/$defs/expanded"}}
-		if word := wordOf(tag); word != "" {
+		if word := autoOrOff(tag); word != "" {
 			allowed = append(allowed, object{"const": word})
 		}
 		return object{"anyOf": allowed}
@@ -83,7 +83,7 @@ func (b schemaBuilder) shape(v reflect.Value, tag reflect.StructTag, p path) obj
 		if item.Kind() == reflect.Pointer {
 			item = item.Elem()
 		}
-		s := object{"type": "object", "additionalProperties": b.of(defaultOf(item), "", p.name("*"))}
+		s := object{"type": "object", "additionalProperties": b.describe(defaultOf(item), "", p.name("*"))}
 		if required {
 			s["minProperties"] = 1
 		}
@@ -91,7 +91,7 @@ func (b schemaBuilder) shape(v reflect.Value, tag reflect.StructTag, p path) obj
 	}
 	properties, must := object{}, []string{}
 	for _, f := range fieldsOf(t) {
-		properties[f.key] = b.of(v.Field(f.index), f.tag, p.key(f.key))
+		properties[f.key] = b.describe(v.Field(f.index), f.tag, p.key(f.key))
 		if _, required := f.tag.Lookup("required"); required {
 			must = append(must, f.key)
 		}
@@ -104,7 +104,7 @@ func (b schemaBuilder) shape(v reflect.Value, tag reflect.StructTag, p path) obj
 }
 
 func (b schemaBuilder) listShape(item reflect.Type, tag reflect.StructTag, p path, required bool) object {
-	items := b.of(defaultOf(item), tag, p.index(0))
+	items := b.describe(defaultOf(item), tag, p.index(0))
 	if tag.Get("short") != "" {
 		items["type"] = []string{"object", "string"}
 	}

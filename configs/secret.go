@@ -44,9 +44,11 @@ func mayFollowComma(e entry, mapping *yaml.Node) bool {
 	return mapping.Style&yaml.FlowStyle != 0 && isNull(e.value)
 }
 
-// splitSecret reports such an entry without its text, because the status shows the mistakes of a failed reload to everybody.
-func (d *decoder) splitSecret(e entry, section path) {
-	d.add(position{e.key.Line, e.key.Column}, section.text, "a key has no value: if it is a part of the value before the comma, quote that value", false)
+// reportSecretTail reports an entry that may be the rest of a secret after a comma. It omits the entry's text, because the status shows
+// the mistakes of a failed reload to everybody.
+func (d *decoder) reportSecretTail(e entry, section path) {
+	d.add(position{e.key.Line, e.key.Column}, section.text,
+		"a key has no value: if it is a part of the value before the comma, quote that value", asError)
 }
 
 var endsWithFile = regexp.MustCompile(`\$\{file:([^}]+)\}$`)

@@ -12,14 +12,17 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// unknownValue stands in a suggested line for what the operator has to fill in.
-const unknownValue = "…"
+// A value's shape is a single value, a list or a section (a mapping). For a wrong shape, this file builds a corrected line from what the
+// operator wrote. For example, `log: debug` gets the remedy `log: {level: debug}`. config.go explains the struct tags.
 
-// valueWord is text between commas and spaces. Those inside ${…} do not count.
+// placeholder stands in a suggested line for what the operator has to fill in.
+const placeholder = "…"
+
+// valueWord matches text between commas and spaces. A ${…} is never split.
 var valueWord = regexp.MustCompile(`(\$\{[^}]*\}|[^, ])+`)
 
-// hasShape reports whether n is a single value, a list or a section as the type requires. If not, it reports what to write.
-func (d *decoder) hasShape(n *yaml.Node, t reflect.Type, tag reflect.StructTag, p path) bool {
+// checkShape reports whether n has the shape that the type requires. If not, it records an error and marks the path as unread.
+func (d *decoder) checkShape(n *yaml.Node, t reflect.Type, tag reflect.StructTag, p path) (ok bool) {
 	want := yaml.MappingNode
 	switch {
 	case isScalar(t), n.Kind == yaml.ScalarNode && tag.Get("single") != "":
@@ -36,7 +39,7 @@ func (d *decoder) hasShape(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 	case n.Kind != want && strings.Contains(n.Value, fullWidthColon): // The colon has turned a section such as level：debug into a text.
 		d.errorf(p.text, "%s", cmp.Or(knownKeyWithFullWidthColon(n, everyField(t)), colonMessage))
 	case n.Kind != want:
-		d.errorf(p.text, "expected %s, found %s: %s", kindName(want), kindName(n.Kind), d.reshaped(n, t, tag, p))
+		d.errorf(p.text, "expected %s, found %s: %s", kindName(want), kindName(n.Kind), d.shapeRemedy(n, t, tag, p))
 	default:
 		return true
 	}
@@ -44,8 +47,8 @@ func (d *decoder) hasShape(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 	return false
 }
 
-// reshaped returns the remedy for a value of the wrong shape.
-func (d *decoder) reshaped(n *yaml.Node, t reflect.Type, tag reflect.StructTag, p path) string {
+// shapeRemedy returns the remedy for a value of the wrong shape.
+func (d *decoder) shapeRemedy(n *yaml.Node, t reflect.Type, tag reflect.StructTag, p path) string {
 	write := "write " + p.text[strings.LastIndexByte(p.text, '.')+1:] + ": "
 	if strings.HasSuffix(p.text, "]") {
 		write = "write "
@@ -59,24 +62,24 @@ func (d *decoder) reshaped(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 			return remedy
 		}
 	}
-	switch word := strings.ToLower(n.Value); {
+	word := strings.ToLower(n.Value)
+	meansOn := slices.Contains([]string{"true", "on", "yes"}, word)
+	meansOff := slices.Contains([]string{"false", "off", "no", "none"}, word)
+	switch {
 	case p.text == "":
 		return "begin with listeners: and upstreams:"
 	case t.Kind() == reflect.Slice && n.Kind == yaml.MappingNode && len(n.Content) > 0 && !isScalar(t.Elem()):
-		return fmt.Sprintf("begin each item with a dash and a space: - %s: %s", strings.TrimPrefix(n.Content[0].Value, "-"), unknownValue)
+		return fmt.Sprintf("begin each item with a dash and a space: - %s: %s", strings.TrimPrefix(n.Content[0].Value, "-"), placeholder)
 	case word == "syslog" && (p.schema == "log" || p.schema == "access_log"):
-		return write + "{syslog: {address: " + unknownValue + "}}"
+		return write + "{syslog: {address: " + placeholder + "}}"
 	case word == "stdout" && p.schema == "access_log":
 		return write + `{path: "-"}`
-	case slices.Contains([]string{"true", "on", "yes"}, word):
-		values = nil
-	case !slices.Contains([]string{"false", "off", "no", "none"}, word):
-	case p.schema == "admin" || p.schema == "access_log": // these are on by default
-		values = []string{""}
-	case t.Kind() != reflect.Struct:
+	case meansOff && (p.schema == "admin" || p.schema == "access_log"):
+		values = []string{""} // These sections are on by default. An empty bind or path turns them off.
+	case meansOff && t.Kind() != reflect.Struct:
 		return "to turn this off, remove the line"
-	default:
-		values = nil
+	case meansOn || meansOff:
+		values = nil // The word is no value for the example.
 	}
 	return write + d.example(t, tag, values)
 }
@@ -96,11 +99,11 @@ func singleValues(n *yaml.Node) []string {
 	return values
 }
 
-// example returns YAML of a type on one line, with the values where they fit.
+// example returns one line of YAML for type t. It contains the operator's values where they fit, and placeholders for other required keys.
 func (d *decoder) example(t reflect.Type, tag reflect.StructTag, values []string) string {
 	switch {
 	case isScalar(t) && len(values) == 0:
-		return unknownValue
+		return placeholder
 	case isScalar(t) && (values[0] == "" || strings.ContainsAny(values[0], "[]{}*&#") || values[0][0] == ':'):
 		return unlessSecret(strconv.Quote(values[0]), tag)
 	case isScalar(t):
@@ -116,13 +119,13 @@ func (d *decoder) example(t reflect.Type, tag reflect.StructTag, values []string
 		}
 		return "[" + strings.Join(items, ", ") + "]"
 	}
-	meant, fit := 0, 0
+	bestIndex, fit := 0, fitNone
 	if len(values) > 0 {
-		meant, fit = d.bestField(t, values[0])
+		bestIndex, fit = d.bestField(t, values[0])
 	}
 	var keys []string
 	for _, f := range fieldsOf(t) {
-		if f.index == meant && fit > 0 {
+		if f.index == bestIndex && fit > fitNone {
 			keys = append(keys, f.key+": "+d.example(t.Field(f.index).Type, f.tag, values))
 		} else if f.tag.Get("required") != "" {
 			keys = append(keys, f.key+": "+d.example(t.Field(f.index).Type, f.tag, nil))
@@ -137,37 +140,46 @@ func (d *decoder) example(t reflect.Type, tag reflect.StructTag, values []string
 // bestField returns the index of the first field of a section that a value fits best, and how well.
 func (d *decoder) bestField(t reflect.Type, value string) (index, best int) {
 	for i := range t.NumField() {
-		if fit := d.fit(t.Field(i).Type, t.Field(i).Tag, value); fit > best {
+		if fit := d.fitScore(t.Field(i).Type, t.Field(i).Tag, value); fit > best {
 			index, best = i, fit
 		}
 	}
 	return index, best
 }
 
-// fit is 0 if a key does not take a value. It is higher for keys that operators more likely mean.
-func (d *decoder) fit(t reflect.Type, tag reflect.StructTag, value string) int {
+// The scores of [decoder.fitScore]. The higher a key's score, the more likely the operator meant the value for that key.
+const (
+	fitNone = iota // The key does not accept the value.
+	fitValid
+	fitHasDefault
+	fitRequired
+	fitExact // The key accepts little else: the value is one of its words, or a log format.
+)
+
+// fitScore rates how well a value fits a key with this type and tag.
+func (d *decoder) fitScore(t reflect.Type, tag reflect.StructTag, value string) int {
 	switch {
 	case t.Kind() == reflect.Slice:
-		return d.fit(t.Elem(), tag, value)
+		return d.fitScore(t.Elem(), tag, value)
 	case t.Kind() == reflect.Struct && !isScalar(t):
 		_, fit := d.bestField(t, value)
 		return fit
 	case isScalar(t) && hasReference(value) && tag.Get("kind") != "format":
 		// A reference could stand for any value, so it goes to a required key, or else to the section's first.
 		if tag.Get("required") != "" {
-			return 3
+			return fitRequired
 		}
-		return 1
+		return fitValid
 	case !isScalar(t) || d.read(value, reflect.New(t).Elem(), tag, path{}) != nil:
-		return 0
+		return fitNone
 	case tag.Get("one_of") != "" || tag.Get("kind") == "format" && value != "":
-		return 4
+		return fitExact
 	case tag.Get("required") != "":
-		return 3
+		return fitRequired
 	case tag.Get("default") != "":
-		return 2
+		return fitHasDefault
 	}
-	return 1
+	return fitValid
 }
 
 func kindName(kind yaml.Kind) string {

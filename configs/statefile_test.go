@@ -50,12 +50,12 @@ func TestTheRecommendedPathLeadsToAWritablePlaceEverywhere(t *testing.T) {
 	const text = `gossip: {bind: 127.0.0.1:7946, state_file: "${STATE_DIRECTORY:-.}/gossip.json"}`
 	for name, c := range map[string]struct{ variable, gossip, records string }{
 		"directory": {"OTHER", "/etc/mqedge/gossip.json", "/etc/mqedge/gossip.json.records"},
-		"service":   {stateDirectory, "/state/gossip.json", "/state/edge.yaml.records"},
-		"image":     {imageStateDirectory, "/state/gossip.json", "/state/gossip.json.records"},
+		"service":   {stateDirectoryEnv, "/state/gossip.json", "/state/edge.yaml.records"},
+		"image":     {imageStateDirectoryEnv, "/state/gossip.json", "/state/gossip.json.records"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Setenv(stateDirectory, "") // This restores the variable after the test.
-			must.Succeed(t, os.Unsetenv(stateDirectory))
+			t.Setenv(stateDirectoryEnv, "") // This restores the variable after the test.
+			must.Succeed(t, os.Unsetenv(stateDirectoryEnv))
 			t.Setenv(c.variable, "/state")
 			cfg, problems := Parse("/etc/mqedge/edge.yaml", []byte(text+withoutStateFile))
 			must.Succeed(t, problems.Err())

@@ -17,18 +17,18 @@ func Suggest(word string, candidates []string) string {
 		return ""
 	}
 	candidates = candidates[:min(len(candidates), maxCandidates)]
-	limit := max(len(word)/3, min(2, len(word)/2))
+	limit := max(len(word)/3, min(2, len(word)/2)) // The maximum edit distance grows with the word.
 	if strings.ContainsAny(word[:min(1, len(word))], "0123456789") {
 		limit = 0 // a similar number is not a misspelling
 	}
-	best, bareWord := "", bare(word)
+	best, bareWord := "", normalizeWord(word)
 	for _, candidate := range candidates {
 		d := limit + 1
-		if bareCandidate := bare(candidate); max(len(bareWord)-len(bareCandidate), len(bareCandidate)-len(bareWord)) <= limit {
+		if bareCandidate := normalizeWord(candidate); max(len(bareWord)-len(bareCandidate), len(bareCandidate)-len(bareWord)) <= limit {
 			d = editdistance.Between(bareWord, bareCandidate)
 		}
 		if len(candidate) > 2 && (strings.HasPrefix(word, candidate) || strings.HasSuffix(word, candidate)) {
-			d = min(d, 2) // warning for warn, TLSv1.2 for 1.2
+			d = min(d, 2) // For example, "warning" suggests "warn", and "TLSv1.2" suggests "1.2".
 		}
 		if d <= limit && (best == "" || d < limit) {
 			best, limit = candidate, d
@@ -45,13 +45,13 @@ func didYouMean(word string, candidates []string, otherwise string) string {
 	return otherwise
 }
 
-// bare removes differences that are not misspellings: case, hyphens and underscores.
-func bare(word string) string {
+// normalizeWord removes differences that are not misspellings: case, hyphens and underscores.
+func normalizeWord(word string) string {
 	return strings.ToLower(strings.ReplaceAll(strings.ReplaceAll(word, "-", ""), "_", ""))
 }
 
-// words joins a list as prose: "a, b or c".
-func words(list []string) string {
+// joinWithOr joins a list as prose: "a, b or c".
+func joinWithOr(list []string) string {
 	if len(list) < 2 {
 		return strings.Join(list, "")
 	}

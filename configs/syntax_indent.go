@@ -33,7 +33,7 @@ type blockStart struct {
 //	    bind: 0.0.0.0:1883
 //	  ws:
 //
-// A block is blamed only if it deviates from the habit of the file, and if following that habit makes the whole file valid.
+// A block is blamed only if it deviates from the file's usual indentation, and if that indentation makes the whole file valid.
 func (s *syntaxSearch) misindentedStart(invalidLine int) (line, spaces int) {
 	if first := s.firstKeyLine(); first < invalidLine && indentOf(s.lines[first-1]) > 0 && s.isValidWith(first, 0) {
 		return first, 0
@@ -42,10 +42,10 @@ func (s *syntaxSearch) misindentedStart(invalidLine int) (line, spaces int) {
 		return previous, indentOf(s.lines[invalidLine-1])
 	}
 	starts := s.blockStarts()
-	habits := countSteps(starts)
+	steps := countSteps(starts)
 	trials := 0
 	for _, start := range s.openAt(invalidLine, starts) {
-		usual := habits.usualStep(start)
+		usual := steps.usualStep(start)
 		if start.step == usual {
 			continue
 		}

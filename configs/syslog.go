@@ -37,7 +37,7 @@ func (s *Syslog) Set(key, text string) error {
 // DefaultSyslog returns a section in which no key is written.
 func DefaultSyslog() Syslog { return defaultOf(reflect.TypeFor[Syslog]()).Interface().(Syslog) }
 
-func (c *checker) logs() {
+func (c *checker) checkLogs() {
 	access := c.cfg.AccessLog
 	if access.Syslog != nil && access.Path != "-" && access.Path != "" {
 		c.errorfOnce("access_log.path", "the access log goes to a file or to syslog, not to both: remove path or syslog")

@@ -33,7 +33,8 @@ func typingMistake(text string, keys []field) string {
 			return "a key needs a colon and a space after it: write " + strings.TrimSpace(m[1]+m[2]+": "+unlessSecret(strings.TrimSpace(m[3]), keys[i].tag))
 		}
 	}
-	if slices.ContainsFunc(keys, func(f field) bool { return isSecret(f.tag) && strings.Contains(text, f.key) }) {
+	mayContainSecret := slices.ContainsFunc(keys, func(f field) bool { return isSecret(f.tag) && strings.Contains(text, f.key) })
+	if mayContainSecret { // The remedies below repeat the text.
 		return ""
 	}
 	switch {
@@ -49,17 +50,17 @@ func straightQuotes(text string) string {
 	return "curly quotes are not quotes in YAML: write " + curlyQuote.ReplaceAllString(text, `"`)
 }
 
-// mistypedLine looks for the cause of a syntax error. The parser may notice it only in the next line that has content.
-func mistypedLine(lines []string, errorLine int) (position, string) {
+// mistypedLine looks for a typo that explains a syntax error. The parser may notice it late, so the previous non-empty line is checked too.
+func mistypedLine(lines []string, errorLine int) (at position, remedy string) {
 	keys := everyField(reflect.TypeFor[Config]())
-	for n, left := errorLine, 2; n > 0 && left > 0; n-- {
+	for n, linesToCheck := errorLine, 2; n > 0 && linesToCheck > 0; n-- {
 		line := withoutYAMLComment(lines[n-1])
 		text := strings.TrimLeft(line, " \t")
 		if remedy := typingMistake(text, keys); remedy != "" {
 			return position{n, 1 + len(line) - len(text)}, remedy
 		}
 		if text != "" {
-			left--
+			linesToCheck--
 		}
 	}
 	return position{}, ""
@@ -83,7 +84,7 @@ func everyField(t reflect.Type) []field {
 // unlessSecret returns a value as a message may show it.
 func unlessSecret(value string, tag reflect.StructTag) string {
 	if isSecret(tag) {
-		return unknownValue
+		return placeholder
 	}
 	return value
 }

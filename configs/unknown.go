@@ -7,32 +7,34 @@ import (
 	"strings"
 )
 
-// unknown reports a key that does not exist where it is written, with a remedy.
-func (d *decoder) unknown(e entry, siblings []field, section path) {
+// reportUnknownKey reports a key that does not exist where it is written, with a remedy.
+func (d *decoder) reportUnknownKey(e entry, siblings []field, section path) {
 	key := e.key.Value
 	if remedy := typingMistake(key, siblings); remedy != "" {
 		d.mistyped(e.key, section, remedy)
 		return
 	}
 	if section.schema == "upstreams.*" && key == "proxy_protocol" { // As in nginx and EMQX. Here it is a key of listeners.
-		d.add(position{e.key.Line, e.key.Column}, section.key(key).text, "unknown key: write send_proxy: v2 to send the PROXY protocol to the endpoints", false)
+		d.add(position{e.key.Line, e.key.Column}, section.key(key).text,
+			"unknown key: write send_proxy: v2 to send the PROXY protocol to the endpoints", asError)
 		return
 	}
-	var here []string
+	var candidates []string
 	for _, f := range siblings {
-		if !slices.Contains(here, f.key) {
-			here = append(here, f.key)
+		if !slices.Contains(candidates, f.key) {
+			candidates = append(candidates, f.key)
 		}
 	}
-	otherwise := ": the keys here are " + strings.Join(here, ", ")
+	fallbackHint := ": the keys here are " + strings.Join(candidates, ", ")
 	if places := sectionsOf(key, d.keys); len(places) > 0 {
-		otherwise = ": it belongs under " + words(places)
-		if suggestion := Suggest(key, here); bare(suggestion) != bare(key) {
-			here = nil
+		fallbackHint = ": it belongs under " + joinWithOr(places)
+		// Naming the right section beats a spelling suggestion, unless a key here differs only in case, hyphens or underscores.
+		if suggestion := Suggest(key, candidates); normalizeWord(suggestion) != normalizeWord(key) {
+			candidates = nil // didYouMean then returns fallbackHint.
 		}
 	}
 	d.add(position{e.key.Line, e.key.Column}, section.key(key).text,
-		fmt.Sprintf("unknown key%s", didYouMean(key, here, otherwise)), false)
+		fmt.Sprintf("unknown key%s", didYouMean(key, candidates, fallbackHint)), asError)
 }
 
 // sectionsOf returns the sections that have a key of this name. NAME stands for names that operators choose.
