@@ -12,15 +12,16 @@ import (
 type Content[T any] struct {
 	Shape
 	Values   route.Condition[T] // nil if there are mistakes
-	Mistakes error              // It has a line for each.
+	Mistakes error              // Its text has one line per mistake.
 	Warnings []string           // Each names a line and a remedy.
 	Text     []byte             // nil if the file is large
 }
 
-// Shape is what tells a complete file from one that is still being written. An upgrade passes it on as JSON.
+// Shape has the signs by which edge/lists distinguishes a complete file from one that is still being written. For example, a file with
+// only comments was emptied on purpose, but a blank one may come from a failed export. An upgrade passes Shape on as JSON.
 type Shape struct {
 	filecache.Version
 	Empty      bool `json:"empty"`       // The file is valid and has no values.
-	HasComment bool `json:"has_comment"` // A line may be a comment.
+	HasComment bool `json:"has_comment"` // The file contains #, ; or [.
 	EndsLine   bool `json:"ends_line"`   // The last line has a line end.
 }
