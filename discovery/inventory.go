@@ -12,15 +12,17 @@ import (
 
 // Inventory gives a pool the endpoints of all its sources. It outlives the sources: the report of one that a reload replaces stays in use
 // until its successor reports, so that a reload removes no endpoint that still exists. It is safe for concurrent use.
+//
+// The DNS and Kubernetes sources are called registries; see [SourceConfig].Registry.
 type Inventory struct {
 	pool *balancer.Pool
 
-	mu       sync.Mutex // It is held while the pool is updated, so that updates keep their order.
-	static   []balancer.Endpoint
-	sources  []SourceConfig
-	reports  map[string]Report // The latest report of each source, by name.
-	answered map[string]bool   // The sources that have reported to this process since they came into use.
-	changed  time.Time         // See [Inventory.Changed].
+	mu          sync.Mutex // It is held while the pool is updated, so that updates keep their order.
+	static      []balancer.Endpoint
+	sources     []SourceConfig
+	reports     map[string]Report // The latest report of each source, by name.
+	hasReported map[string]bool   // The sources that have reported to this process since they came into use.
+	changed     time.Time         // See [Inventory.Changed].
 }
 
 // State is what an [Inventory] passes on in an upgrade.
@@ -37,7 +39,7 @@ type AbsentEndpoint struct {
 
 // NewInventory returns an inventory with the state of the previous process, if any. The pool gets it with the first call of Configure.
 func NewInventory(pool *balancer.Pool, previous State) *Inventory {
-	v := &Inventory{pool: pool, reports: make(map[string]Report), answered: make(map[string]bool), changed: previous.Changed}
+	v := &Inventory{pool: pool, reports: make(map[string]Report), hasReported: make(map[string]bool), changed: previous.Changed}
 	maps.Copy(v.reports, previous.Reports)
 	return v
 }
@@ -48,7 +50,7 @@ func (v *Inventory) Configure(static []balancer.Endpoint, sources []SourceConfig
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.static, v.sources = static, sources
-	v.forgetUnused()
+	v.dropUnusedReports()
 	v.pool.Update(v.ready())
 }
 
@@ -68,11 +70,11 @@ func (v *Inventory) Apply(name string, next Report) {
 	if isRegistry && isChange {
 		v.changed = time.Now()
 	}
-	v.reports[name], v.answered[name] = next, true
-	// Even an unchanged report of a registry may let forgetUnused drop the report of the registry that it replaces. Gossip often reports
+	v.reports[name], v.hasReported[name] = next, true
+	// Even an unchanged report of a registry may let dropUnusedReports drop the report of the registry that it replaces. Gossip often reports
 	// only new statuses, which the pool does not need.
 	if isRegistry || !next.HasSameEndpoints(before) {
-		v.forgetUnused()
+		v.dropUnusedReports()
 		v.pool.Update(v.ready())
 	}
 }
@@ -131,15 +133,15 @@ func (v *Inventory) State() State {
 	return State{Reports: maps.Clone(v.reports), Changed: v.changed}
 }
 
-// forgetUnused drops the reports of sources that are not in use. A registry's report stays until the other registries have answered:
+// dropUnusedReports drops the reports of sources that are not in use. A registry's report stays until the other registries have answered:
 // the DNS and Kubernetes find the same pods, so a change from one to the other must not empty the pool. It needs v.mu.
-func (v *Inventory) forgetUnused() {
-	awaitsRegistry := slices.ContainsFunc(v.sources, func(s SourceConfig) bool { return s.Registry && s.InUse() && !v.answered[s.Name] })
+func (v *Inventory) dropUnusedReports() {
+	awaitsRegistry := slices.ContainsFunc(v.sources, func(s SourceConfig) bool { return s.Registry && s.InUse() && !v.hasReported[s.Name] })
 	for _, source := range v.sources {
 		if source.InUse() {
 			continue
 		}
-		delete(v.answered, source.Name)
+		delete(v.hasReported, source.Name)
 		if awaitsSuccessor := source.Registry && awaitsRegistry; !awaitsSuccessor {
 			delete(v.reports, source.Name)
 		}

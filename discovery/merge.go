@@ -10,16 +10,16 @@ import (
 // later duplicate supplies it. It is terminating if any duplicate is.
 func Merge(sets ...[]balancer.Endpoint) []balancer.Endpoint {
 	var all []balancer.Endpoint
-	at := make(map[string]int) // The index in all of each address.
+	indexOf := make(map[string]int) // The index in all of each address.
 	for _, endpoints := range sets {
 		for _, e := range endpoints {
-			if i, seen := at[e.Addr]; seen {
+			if i, seen := indexOf[e.Addr]; seen {
 				all[i].Name, all[i].Node = cmp.Or(all[i].Name, e.Name), cmp.Or(all[i].Node, e.Node)
 				all[i].EMQXName = cmp.Or(all[i].EMQXName, e.EMQXName)
 				all[i].Terminating = all[i].Terminating || e.Terminating
 				continue
 			}
-			at[e.Addr] = len(all)
+			indexOf[e.Addr] = len(all)
 			all = append(all, e)
 		}
 	}
