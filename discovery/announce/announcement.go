@@ -9,13 +9,13 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
-// Keys of the facts of an announcement.
+// Keys of an announcement's facts, which are key/value properties of the endpoint.
 const (
-	FactSendProxy = "send_proxy" // the PROXY header that the endpoint expects: off, v1, v2 or [AnyProxy]; absent if unknown
-	FactContainer = "container"  // the name of the endpoint's container
-	FactName      = "name"       // the name of the endpoint; without it that of its container is used
-	FactNode      = "node"       // the node of an endpoint from the file
-	factEMQXName  = "emqx_name"  // see [docker.Container].EMQXName
+	FactSendProxy = "send_proxy" // The PROXY header that the endpoint expects: off, v1, v2 or [AnyProxy]. Absent if unknown.
+	FactContainer = "container"  // The name of the endpoint's container.
+	FactName      = "name"       // The endpoint's name. It defaults to the container's name.
+	FactNode      = "node"       // The EMQX node of an endpoint from the configuration file.
+	factEMQXName  = "emqx_name"  // See [docker.Container].EMQXName.
 )
 
 // AnyProxy is the value of [FactSendProxy] for an endpoint that accepts a PROXY header of either version.
@@ -24,8 +24,8 @@ const AnyProxy = "on"
 // nameOf returns the name of an announced endpoint, or "".
 func nameOf(facts map[string]string) string { return cmp.Or(facts[FactName], facts[FactContainer]) }
 
-// nodeOf returns the node of an announced endpoint, or "". That of a container is CONTAINER@HOST, because containers on different hosts may
-// have the same name. The edge derives it, so it does not depend on the version of the agent.
+// nodeOf returns the EMQX node of an announced endpoint, or "". For a container it is CONTAINER@HOST, because containers on different hosts
+// may have the same name. The edge derives it, so it does not depend on the version of the agent.
 func nodeOf(e gossip.Endpoint) string {
 	if container := e.Facts[FactContainer]; container != "" {
 		return container + "@" + e.Host
@@ -42,7 +42,7 @@ type Endpoint struct {
 // Check is how to check whether an endpoint works.
 type Check struct {
 	Type               string // none, tcp, mqtt, http, grpc or emqx
-	Addr               string // the address to check, in the form of the endpoint's; "" = the endpoint itself
+	Addr               string // The address to check, formatted like the endpoint's. Empty means the endpoint itself.
 	Path               string // for http and emqx
 	Username, Password string // for mqtt
 	Authorization      string // for http and emqx
@@ -51,15 +51,15 @@ type Check struct {
 	Rise, Fall        int // successes and failures in a row that change the health
 }
 
-// Config is what an [Announcer] announces, and through which node.
+// Config is what an [Announcer] announces.
 type Config struct {
-	Node      *gossip.Node
-	Endpoints []Endpoint    // of the configuration file
-	Docker    *docker.Agent // finds containers; nil = none
-	Defaults  Endpoint      // used for containers if their labels do not override it
+	Node      *gossip.Node  // This process's gossip member, which sends the announcements.
+	Endpoints []Endpoint    // The endpoints in the configuration file.
+	Docker    *docker.Agent // Finds containers. Nil if Docker discovery is off.
+	Defaults  Endpoint      // Used for containers where their labels set nothing.
 }
 
-// Validate returns an error for the first endpoint that the node would refuse, with its configuration key.
+// Validate returns an error for the first endpoint that gossip would refuse, with its configuration key.
 func (c Config) Validate() error {
 	if err := gossip.CheckAnnouncementCount(len(c.Endpoints)); err != nil {
 		return fmt.Errorf("gossip.announce: %w", err)

@@ -20,22 +20,22 @@ type Options struct {
 
 // Announcer announces the endpoints of this host. Its methods may be called concurrently.
 type Announcer struct {
-	log      *slog.Logger
-	clientID string
-	changed  chan struct{} // wakes Run
+	log          *slog.Logger
+	clientID     string
+	tasksChanged chan struct{} // wakes Run
 
-	mu         sync.Mutex // also held while the node is called, to keep the order of announcements
+	mu         sync.Mutex // Also held during calls to gossip, to keep announcements in order.
 	config     Config
 	startup    startup
-	containers []docker.Container // the latest from Docker
-	entries    []*entry           // those that cannot be announced come last
+	containers []docker.Container // The latest list from Docker.
+	entries    []*entry           // Refused entries come last.
 }
 
 // New returns an Announcer that announces nothing before Configure, and checks nothing before Run.
 func New(o Options) *Announcer {
 	return &Announcer{
-		log: o.Log, clientID: o.ClientID, changed: make(chan struct{}, 1),
-		containers: o.Before.Containers, entries: o.Before.entries(), startup: startup{over: len(o.Before.Endpoints) > 0},
+		log: o.Log, clientID: o.ClientID, tasksChanged: make(chan struct{}, 1),
+		containers: o.Before.Containers, entries: o.Before.entries(), startup: startup{done: len(o.Before.Endpoints) > 0},
 	}
 }
 
@@ -47,7 +47,7 @@ func (a *Announcer) Configure(c Config) {
 	if c.Docker == nil {
 		a.containers = nil
 	}
-	a.update()
+	a.syncEntries()
 }
 
 // Run checks the endpoints and follows the containers until ctx ends.
@@ -64,12 +64,12 @@ func (a *Announcer) Run(ctx context.Context) {
 		}
 		for key, task := range wanted {
 			if running[key] == nil {
-				running[key] = start(ctx, task)
+				running[key] = startTask(ctx, task)
 			}
 		}
 		select {
 		case <-ctx.Done():
-		case <-a.changed:
+		case <-a.tasksChanged:
 		case <-overdue:
 			a.startupOverdue()
 		}
@@ -79,7 +79,7 @@ func (a *Announcer) Run(ctx context.Context) {
 	}
 }
 
-// tasks returns what has to run now, by the entry or agent that it is for.
+// tasks returns what should run now: each entry's health check, and the Docker agent.
 func (a *Announcer) tasks() map[any]func(context.Context) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -90,15 +90,15 @@ func (a *Announcer) tasks() map[any]func(context.Context) {
 		}
 	}
 	for _, e := range a.entries {
-		if e.refused == "" && e.Check.Type != "none" {
-			tasks[e] = func(ctx context.Context) { a.check(ctx, e) }
+		if e.refusal == "" && e.Check.Type != "none" {
+			tasks[e] = func(ctx context.Context) { a.runChecks(ctx, e) }
 		}
 	}
 	return tasks
 }
 
-// start runs a task in a goroutine. The function it returns ends the task and waits for that.
-func start(ctx context.Context, task func(context.Context)) (stop func()) {
+// startTask runs a task in a goroutine. The function it returns ends the task and waits for that.
+func startTask(ctx context.Context, task func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
@@ -116,41 +116,41 @@ func (a *Announcer) setContainers(from *docker.Agent, all []docker.Container) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if from != a.config.Docker {
-		return // it has been replaced and is about to end
+		return // A reload has replaced that Docker agent.
 	}
 	a.containers = all
-	a.startup.listed = true
-	a.update()
+	a.startup.containersListed = true
+	a.syncEntries()
 }
 
-// update brings the entries in line with the configuration and the containers, and announces them. a.mu is held.
-func (a *Announcer) update() {
+// syncEntries brings the entries in line with the configuration and the containers, and announces them. a.mu is held.
+func (a *Announcer) syncEntries() {
 	before := make(map[endpointKey][]*entry, len(a.entries))
 	for _, e := range a.entries {
 		before[e.key()] = append(before[e.key()], e)
 	}
-	a.entries = a.wanted()
+	a.entries = a.buildEntries()
 	for i, e := range a.entries {
-		a.entries[i] = a.resume(e, before[e.key()])
+		a.entries[i] = a.carryOverHealth(e, before[e.key()])
 		a.entries[i].setContainerState(e.docker)
 	}
 	a.announce()
-	beat.Wake(a.changed)
+	beat.Wake(a.tasksChanged)
 }
 
-// announce gives the node all endpoints that no longer wait for their first check. a.mu is held.
+// announce gives gossip all endpoints that no longer wait for their first successful check. a.mu is held.
 func (a *Announcer) announce() {
-	if a.startup.waits(a.entries, a.config.Docker != nil) {
+	if a.startup.mustWait(a.entries, a.config.Docker != nil) {
 		return
 	}
-	a.startup.over = true
+	a.startup.done = true
 	var all []gossip.Announcement
 	for _, e := range a.entries {
 		if e.health.announced {
 			all = append(all, e.announcement())
 		}
 	}
-	if err := a.config.Node.Announce(all); err != nil { // each of them was accepted before
+	if err := a.config.Node.Announce(all); err != nil { // Unexpected, because each announcement was validated.
 		a.log.Error("announcements cannot be updated", "error", err)
 	}
 }

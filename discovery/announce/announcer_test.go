@@ -47,7 +47,7 @@ func configOf(node *gossip.Node, file ...Endpoint) Config {
 
 // run runs an announcer until the test ends.
 func run(t *testing.T, a *Announcer) {
-	t.Cleanup(start(context.Background(), a.Run))
+	t.Cleanup(startTask(context.Background(), a.Run))
 }
 
 func inFile(addr string) Endpoint {
@@ -182,7 +182,7 @@ func TestManyContainersAreNoGreatWork(t *testing.T) {
 
 func TestWhatAContainerSaysIsLaidOverTheDefaults(t *testing.T) {
 	a := announcing(t)
-	e := a.ofContainer(containerWith(strings.Repeat("ü", 100), "1"), docker.Endpoint{
+	e := a.containerEntry(containerWith(strings.Repeat("ü", 100), "1"), docker.Endpoint{
 		Service: "emqx", Addr: ":1883", SendProxy: "on", Check: docker.Check{Type: "emqx", Addr: "10.0.0.5:28083", Fall: 9, Interval: time.Second},
 	})
 	want := Endpoint{

@@ -23,20 +23,20 @@ const (
 
 	// After this many failed checks, a warning says that an endpoint is still not announced. An endpoint from the file should work at once.
 	// A container has just started, so it gets 15 checks, which take about 15 seconds.
-	fileFailures      = 1
-	containerFailures = 15
+	fileWarnAfter      = 1
+	containerWarnAfter = 15
 )
 
-// check runs the health check of an entry's endpoint repeatedly, until ctx ends.
-func (a *Announcer) check(ctx context.Context, e *entry) {
+// runChecks runs the health check of an entry's endpoint repeatedly, until ctx ends.
+func (a *Announcer) runChecks(ctx context.Context, e *entry) {
 	prober := e.Prober(a.clientID + "-" + e.Service)
 	for {
-		if addr := a.checkedAddr(e); addr != "" {
+		if addr := a.addrToCheck(e); addr != "" {
 			err := balancer.ProbeWithin(ctx, e.Check.Timeout, prober, addr)
 			if ctx.Err() != nil {
 				return
 			}
-			a.checked(e, err)
+			a.recordCheck(e, err)
 		}
 		if !beat.Sleep(ctx, a.interval(e)) {
 			return
@@ -51,16 +51,16 @@ func (e Endpoint) Prober(clientID string) balancer.Prober {
 		return nil
 	}
 	if e.Facts[FactSendProxy] == "" {
-		return anyProxy{e.prober(clientID)}
+		return unknownProxyProber{e.prober(clientID)}
 	}
 	return e.prober(clientID)
 }
 
-// anyProxy is the prober for an endpoint whose PROXY protocol setting is unknown. It treats a mismatch of that setting as a success,
-// because the endpoint has shown that it is alive, and the edges may well have the right setting.
-type anyProxy struct{ balancer.Prober }
+// unknownProxyProber is the prober for an endpoint whose PROXY protocol setting is unknown. It treats a mismatch of that setting as a
+// success, because the endpoint has shown that it is alive, and the edges may well have the right setting.
+type unknownProxyProber struct{ balancer.Prober }
 
-func (p anyProxy) Probe(ctx context.Context, addr string) error {
+func (p unknownProxyProber) Probe(ctx context.Context, addr string) error {
 	err := p.Prober.Probe(ctx, addr)
 	if _, mismatch := errors.AsType[*probe.ProxyMismatch](err); mismatch {
 		return nil
@@ -81,9 +81,9 @@ func (e Endpoint) prober(clientID string) balancer.Prober {
 	})
 }
 
-// checkedAddr returns the address to check. It returns "" while the address is unknown, as for ":1883" before gossip has found the address
+// addrToCheck returns the address to check. It returns "" while the address is unknown, as for ":1883" before gossip has found the address
 // of this host.
-func (a *Announcer) checkedAddr(e *entry) string {
+func (a *Announcer) addrToCheck(e *entry) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.resolve(cmp.Or(e.Check.Addr, e.Addr))
@@ -98,34 +98,34 @@ func (a *Announcer) interval(e *entry) time.Duration {
 	return e.Check.Interval
 }
 
-// checked records the result of a check, and updates the announcement if the health has changed.
-func (a *Announcer) checked(e *entry, err error) {
+// recordCheck records the result of a check, and updates the announcement if the health has changed.
+func (a *Announcer) recordCheck(e *entry, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	before := e.health
-	e.health, e.failure = before.after(err, e.Check.Rise, e.Check.Fall, time.Now()), ""
+	e.health, e.checkError = before.after(err, e.Check.Rise, e.Check.Fall, time.Now()), ""
 	if err != nil {
-		e.failure = err.Error()
+		e.checkError = err.Error()
 	}
 	if !slices.Contains(a.entries, e) {
 		return // The entry has been replaced or removed, and its check is about to end.
 	}
-	log, failures := a.log.With("service", e.Service, "address", e.Addr), fileFailures
+	log, warnAfter := a.log.With("service", e.Service, "address", e.Addr), fileWarnAfter
 	if e.container != "" {
-		log, failures = log.With("container", e.container), containerFailures
+		log, warnAfter = log.With("container", e.container), containerWarnAfter
 	}
 	changed := e.health.announced != before.announced || e.health.current() != before.current()
 	switch {
 	case changed:
 		level, reason := slog.LevelInfo, cmp.Or(e.docker.reason, "the check succeeded")
 		if err != nil {
-			level, reason = slog.LevelWarn, e.failure
+			level, reason = slog.LevelWarn, e.checkError
 		}
 		log.Log(context.Background(), level, "endpoint is announced as "+e.announcement().Health.String(), "reason", reason)
-	case !e.health.announced && e.health.attempts == failures:
+	case !e.health.announced && e.health.initialFailures == warnAfter:
 		log.Warn("endpoint is not announced until its health check succeeds", "error", err)
 	}
-	if changed || !a.startup.over {
+	if changed || !a.startup.done {
 		a.announce()
 	}
 }

@@ -10,33 +10,33 @@ import (
 // maxContainerName is how many characters of a container's name are announced.
 const maxContainerName = 64
 
-// ofContainer returns the entry for an endpoint of a container. a.mu is held.
-func (a *Announcer) ofContainer(c docker.Container, o docker.Endpoint) *entry {
+// containerEntry returns the entry for an endpoint of a container. a.mu is held.
+func (a *Announcer) containerEntry(c docker.Container, found docker.Endpoint) *entry {
 	defaults := a.config.Defaults
 	name := []rune(c.Name)
 	facts := map[string]string{FactContainer: string(name[:min(len(name), maxContainerName)])}
-	if o.SendProxy != "" {
-		facts[FactSendProxy] = o.SendProxy
+	if found.SendProxy != "" {
+		facts[FactSendProxy] = found.SendProxy
 	}
-	if o.Name != "" {
-		facts[FactName] = o.Name
+	if found.Name != "" {
+		facts[FactName] = found.Name
 	}
 	if c.EMQXName != "" {
 		facts[factEMQXName] = c.EMQXName
 	}
-	interval := cmp.Or(o.Check.Interval, defaults.Check.Interval)
+	interval := cmp.Or(found.Check.Interval, defaults.Check.Interval)
 	state := containerState{phase: c.Phase, impairment: c.Impairment, reason: c.Reason}
-	return &entry{container: c.Name, run: runOf(c), note: o.Note, docker: state, Endpoint: Endpoint{
+	return &entry{container: c.Name, runID: runOf(c), note: found.Note, docker: state, Endpoint: Endpoint{
 		Announcement: gossip.Announcement{
-			Service: o.Service, Addr: o.Addr, Weight: cmp.Or(uint32(o.Weight), defaults.Weight), Tags: o.Tags, Facts: facts,
+			Service: found.Service, Addr: found.Addr, Weight: cmp.Or(uint32(found.Weight), defaults.Weight), Tags: found.Tags, Facts: facts,
 		},
 		Check: Check{
-			Type: o.Check.Type, Addr: o.Check.Addr, Path: o.Check.Path,
-			Interval: interval, Timeout: cmp.Or(o.Check.Timeout, min(defaults.Check.Timeout, interval)),
-			Rise: cmp.Or(o.Check.Rise, defaults.Check.Rise), Fall: cmp.Or(o.Check.Fall, defaults.Check.Fall),
+			Type: found.Check.Type, Addr: found.Check.Addr, Path: found.Check.Path,
+			Interval: interval, Timeout: cmp.Or(found.Check.Timeout, min(defaults.Check.Timeout, interval)),
+			Rise: cmp.Or(found.Check.Rise, defaults.Check.Rise), Fall: cmp.Or(found.Check.Fall, defaults.Check.Fall),
 		},
 	}}
 }
 
-// runOf identifies one run of a container. After a restart it has to pass its check again.
+// runOf identifies one run of a container. A restart begins a new run, which has to pass its health check again.
 func runOf(c docker.Container) string { return c.ID + " " + c.Run }

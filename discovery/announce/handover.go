@@ -5,11 +5,11 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
-// Handover is passed to the Announcer of the next process, so that it withdraws nothing before its own checks. Released versions read and
-// write it as JSON.
+// Handover is passed to the next process in an upgrade, so that endpoints stay announced until that process has checked them. Older
+// versions read and write it as JSON too.
 type Handover struct {
 	Endpoints  []HandedEndpoint   `json:"offers,omitempty"`
-	Containers []docker.Container `json:"containers,omitempty"` // the latest from Docker
+	Containers []docker.Container `json:"containers,omitempty"` // The latest list from Docker.
 }
 
 // HandedEndpoint is an announced endpoint.
@@ -17,7 +17,7 @@ type HandedEndpoint struct {
 	Service string        `json:"service"`
 	Address string        `json:"address"`
 	Health  gossip.Health `json:"health"`
-	Run     string        `json:"run,omitempty"` // of the container that it is in, see runOf
+	Run     string        `json:"run,omitempty"` // Identifies one start of its container; see runOf.
 }
 
 // Handover returns the state for the next process.
@@ -27,19 +27,19 @@ func (a *Announcer) Handover() Handover {
 	h := Handover{Containers: a.containers}
 	for _, e := range a.entries {
 		if e.health.announced {
-			h.Endpoints = append(h.Endpoints, HandedEndpoint{e.Service, e.Addr, e.health.current(), e.run})
+			h.Endpoints = append(h.Endpoints, HandedEndpoint{Service: e.Service, Address: e.Addr, Health: e.health.current(), Run: e.runID})
 		}
 	}
 	return h
 }
 
-// entries returns predecessors for resume.
+// entries returns the previous process's endpoints, with just the fields that [Announcer.carryOverHealth] needs.
 func (h Handover) entries() []*entry {
 	var out []*entry
 	for _, one := range h.Endpoints {
 		out = append(out, &entry{
 			Endpoint: Endpoint{Announcement: gossip.Announcement{Service: one.Service, Addr: one.Address}},
-			run:      one.Run, health: announcedAs(one.Health),
+			runID:    one.Run, health: announcedAs(one.Health),
 		})
 	}
 	return out

@@ -8,17 +8,17 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
-// maxBusyTime is how long an endpoint may close every check unanswered before that counts as a failure. EMQX does so at its max_conn_rate,
-// and an agent cannot see the clients that it accepts meanwhile. At 500 a second, 100,000 devices need 200 s. Edges do see the clients, and
-// eject an endpoint that serves none by themselves.
-const maxBusyTime = 5 * time.Minute
+// maxUnansweredTime is how long an endpoint may close checks without a response before they count as failures. A healthy EMQX does so at
+// its max_conn_rate, and the agent cannot see whether EMQX still accepts clients. So the agent waits out a reconnect storm: at 500
+// connections a second, 100,000 devices need 200 s. Meanwhile the edges themselves eject an endpoint that serves no client.
+const maxUnansweredTime = 5 * time.Minute
 
 // healthState is the state of an endpoint's check.
 type healthState struct {
-	announced bool // The endpoint has been announced.
-	attempts  int  // How many checks failed before that.
-	check     balancer.CheckState
-	busySince time.Time // When the first check after the latest response was closed unanswered.
+	announced       bool // Once set, it stays set: later failures only change the announced health.
+	initialFailures int  // Failed checks before the first announcement.
+	check           balancer.CheckState
+	unansweredSince time.Time // When the endpoint began to close checks without a response. A success resets it.
 }
 
 // announcedAs returns the state of an endpoint that is announced before this process has checked it.
@@ -32,22 +32,23 @@ func announcedAs(health gossip.Health) healthState {
 	return healthState{announced: true}
 }
 
-// after returns the health state after one more check. An endpoint is announced at its first response, and only then do rise and fall apply.
+// after returns the health state after one more check. An endpoint is announced at its first success, and only then do the rise and fall
+// thresholds apply.
 func (h healthState) after(err error, rise, fall int, now time.Time) healthState {
 	next := h.check.After(err, rise, fall)
-	responded := err == nil || next.Leaving()
+	responded := err == nil || next.Leaving() // A draining endpoint counts as a success.
 	if responded {
 		return healthState{announced: true, check: next}
 	}
 	if !h.announced {
-		h.attempts++
+		h.initialFailures++
 		return h
 	}
 	if errors.Is(err, balancer.ErrUnanswered) {
-		if h.busySince.IsZero() {
-			h.busySince = now
+		if h.unansweredSince.IsZero() {
+			h.unansweredSince = now
 		}
-		if now.Sub(h.busySince) < maxBusyTime {
+		if now.Sub(h.unansweredSince) < maxUnansweredTime {
 			return h
 		}
 	}

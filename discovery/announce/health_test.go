@@ -56,7 +56,7 @@ func TestAnAgentWaitsForANodeThatLimitsItsConnections(t *testing.T) {
 	}
 	for range 2 { // A single response starts the time again.
 		checkFor(time.Second, nil, gossip.Up)
-		checkFor(maxBusyTime, balancer.ErrUnanswered, gossip.Up)
+		checkFor(maxUnansweredTime, balancer.ErrUnanswered, gossip.Up)
 	}
 	checkFor(15*time.Second, balancer.ErrUnanswered, gossip.Down)
 	checkFor(10*time.Second, nil, gossip.Up)

@@ -7,8 +7,9 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
-// The endpoints of an impaired container are announced as down. Older edges then keep their clients, and use them only if no other
-// endpoint is announced as up. These facts tell newer edges more.
+// A running container is impaired if Docker reports it as paused, unhealthy or starting. If it has booted, its endpoints should keep their
+// clients, but get new ones only as a last resort. Older edges know nothing of impairments, so an endpoint that would be up is announced as
+// down, which has that effect. Newer edges read the real state from these facts (key/value properties of an announcement); see [Interpret].
 const (
 	factImpairment = "container_state" // A [docker.Impairment].
 	factCheck      = "check"           // It is "up" if the agent's own check passes.
@@ -18,40 +19,46 @@ const (
 type containerState struct {
 	phase      docker.Phase
 	impairment docker.Impairment
-	reason     string // It is not announced, because it may quote the output of a HEALTHCHECK.
+	reason     string // For operators. It is not announced, because it may quote the output of a HEALTHCHECK.
 }
 
 // announcement returns what to announce for an entry. Announcer.mu is held.
 func (e *entry) announcement() gossip.Announcement {
-	one := e.Announcement
-	one.Health = e.health.current()
+	out := e.Announcement
+	out.Health = e.health.current()
 	if e.docker.impairment == "" {
-		return one
+		return out
 	}
-	one.Facts = maps.Clone(one.Facts)
-	one.Facts[factImpairment] = string(e.docker.impairment)
+	out.Facts = maps.Clone(out.Facts)
+	out.Facts[factImpairment] = string(e.docker.impairment)
 	switch {
-	case e.docker.phase == docker.Uncertain: // It keeps any clients that it has, but is not even a last resort.
-		one.Health = gossip.Draining
-	case one.Health == gossip.Up:
-		one.Health = gossip.Down
-		one.Facts[factCheck] = gossip.Up.String()
+	case e.docker.phase == docker.Uncertain:
+		// EMQX may still be booting, so it must get no new clients, even as a last resort. Unlike an operator's drain, gossip.Draining
+		// leaves the connected clients where they are.
+		out.Health = gossip.Draining
+	case out.Health == gossip.Up:
+		out.Health = gossip.Down
+		out.Facts[factCheck] = gossip.Up.String()
 	}
-	return one
+	return out
 }
 
-// setContainerState records what Docker says now. An impaired container is announced without waiting for its first check, which it cannot
-// pass while it is paused: it may have clients from before this process, which edges would move. Announcer.mu is held.
+// setContainerState records what Docker says now. Announcer.mu is held.
+//
+// Normally an endpoint is not announced until it has passed a health check, which a paused container cannot do. But the container may have
+// clients from before this process started, and edges move the clients of an endpoint that is no longer announced. So an impaired
+// container's endpoint is announced at once, as gossip.Draining: it keeps its clients and gets no new ones.
 func (e *entry) setContainerState(s containerState) {
 	e.docker = s
-	awaitsCheck := e.refused == "" && !e.health.announced
-	if awaitsCheck && s.impairment != "" {
+	canBeAnnounced := e.refusal == "" // It is valid, no duplicate, and within gossip's limits.
+	awaitsFirstSuccess := canBeAnnounced && !e.health.announced
+	if awaitsFirstSuccess && s.impairment != "" {
 		e.health = announcedAs(gossip.Draining)
 	}
 }
 
-// Interpret returns an announced endpoint with its name, node and impairment, which are sent as facts. The health in the result is that of
-// the agent's own check.
+// Interpret fills in a received endpoint's name, EMQX node and impairment from its facts. If the endpoint was announced as down only
+// because of the impairment, its health is set back to up.
 func Interpret(e gossip.Endpoint) gossip.Endpoint {
 	e.Name, e.Node = nameOf(e.Facts), nodeOf(e)
 	e.EMQXName = e.Facts[factEMQXName]

@@ -28,7 +28,7 @@ func TestWhatEdgesLearnOfAnImpairedContainer(t *testing.T) {
 			a.setContainers(nil, []docker.Container{container})
 			e := a.entries[0]
 			for _, err := range c.checks {
-				a.checked(e, err)
+				a.recordCheck(e, err)
 			}
 			sent := e.announcement()
 			if !e.health.announced || sent.Health != c.older {

@@ -11,8 +11,7 @@ var (
 
 type collector struct{ announcer func() *Announcer }
 
-// NewCollector returns a collector over the announcer that the function returns at
-// the time of each scrape, if any.
+// NewCollector returns a collector of Docker metrics. Each scrape calls announcer, which may return nil.
 func NewCollector(announcer func() *Announcer) prometheus.Collector { return collector{announcer} }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {

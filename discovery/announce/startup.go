@@ -11,17 +11,17 @@ const maxStartup = 3 * time.Second
 // startup delays the first announcement of a process. That announcement replaces the one of a previous process that was killed, so edges
 // would move the clients of every endpoint that it lacks.
 type startup struct {
-	over    bool
-	listed  bool // The Engine has reported its containers.
-	overdue bool // maxStartup has passed.
+	done             bool
+	containersListed bool // The Engine has reported its containers.
+	overdue          bool // maxStartup has passed.
 }
 
-// waits reports whether it is too early to announce the entries. There is no time limit while none of them is ready.
-func (s startup) waits(entries []*entry, followsDocker bool) bool {
-	if s.over {
+// mustWait reports whether it is too early to announce the entries. There is no time limit while none of them is ready.
+func (s startup) mustWait(entries []*entry, followsDocker bool) bool {
+	if s.done {
 		return false
 	}
-	awaitsEngine := followsDocker && !s.listed
+	awaitsEngine := followsDocker && !s.containersListed
 	incomplete := awaitsEngine || slices.ContainsFunc(entries, (*entry).awaitsFirstCheck)
 	anyReady := slices.ContainsFunc(entries, func(e *entry) bool { return e.health.announced })
 	mustNotWait := s.overdue && anyReady
@@ -30,7 +30,7 @@ func (s startup) waits(entries []*entry, followsDocker bool) bool {
 
 // awaitsFirstCheck reports whether the entry is not announced only because no check has finished yet. Announcer.mu is held.
 func (e *entry) awaitsFirstCheck() bool {
-	return e.refused == "" && !e.health.announced && e.health.attempts == 0
+	return e.refusal == "" && !e.health.announced && e.health.initialFailures == 0
 }
 
 // startupOverdue announces what is ready after maxStartup.

@@ -16,8 +16,8 @@ func TestTheFirstAnnouncementWaitsForTheContainersAndTheFirstChecks(t *testing.T
 	list := func(a *Announcer) {
 		a.setContainers(a.config.Docker, []docker.Container{containerWith("a", "1", checked("127.0.0.1:1"), checked("127.0.0.1:2"))})
 	}
-	firstPasses := func(a *Announcer) { a.checked(a.entries[0], nil) }
-	secondFails := func(a *Announcer) { a.checked(a.entries[1], io.EOF) }
+	firstPasses := func(a *Announcer) { a.recordCheck(a.entries[0], nil) }
+	secondFails := func(a *Announcer) { a.recordCheck(a.entries[1], io.EOF) }
 	overdue := (*Announcer).startupOverdue
 	listed := []Endpoint{inFile("127.0.0.1:1"), inFile("127.0.0.1:2")}
 	for i := range listed {
@@ -43,12 +43,12 @@ func TestTheFirstAnnouncementWaitsForTheContainersAndTheFirstChecks(t *testing.T
 		a := newAnnouncer(t, Handover{})
 		a.Configure(config)
 		for i, next := range c.steps {
-			if a.startup.over {
+			if a.startup.done {
 				t.Errorf("%s: announced before step %d", name, i)
 			}
 			next(a)
 		}
-		if !a.startup.over {
+		if !a.startup.done {
 			t.Errorf("%s: nothing is announced", name)
 		}
 	}

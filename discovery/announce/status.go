@@ -8,41 +8,44 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// Status is the answer of /api/v1/announcements.
+// Status is the response of /api/v1/announcements.
 type Status struct {
 	Announcements []EndpointStatus `json:"announcements"`
-	Docker        *EngineStatus    `json:"docker"` // null where containers are not looked at
+	Docker        *EngineStatus    `json:"docker"` // Nil if Docker discovery is off.
 }
 
-// EndpointStatus is an endpoint that this process announces, or would.
+// EndpointStatus describes an endpoint of this host, whether or not it is announced.
 type EndpointStatus struct {
 	Service   string `json:"service"`
-	Address   string `json:"address"`        // as others use it
-	Node      string `json:"node,omitempty"` // as the configuration file names it
+	Address   string `json:"address"`        // The address that edges connect to.
+	Node      string `json:"node,omitempty"` // The EMQX node, if the configuration file names one.
 	Weight    uint32 `json:"weight"`
-	Container string `json:"container,omitempty"` // whose labels say so; "" is the configuration file
-	State     string `json:"state"`               // up, draining or down as announced, or "waiting", or "refused"
-	Reason    string `json:"reason"`              // why it is not up, or what is to be known of it
+	Container string `json:"container,omitempty"` // The container whose labels define the endpoint, if any.
+
+	// State is the announced health: "up", "draining" or "down". An unannounced endpoint is "waiting" for its first successful check, or
+	// "refused" by the Announcer because it is invalid, a duplicate or over the limit.
+	State  string `json:"state"`
+	Reason string `json:"reason"` // Why it is not up. If it is up: the latest check's error, or a hint about the address.
 }
 
-// EngineStatus is the Docker Engine with the containers that have labels of ours.
+// EngineStatus describes the connection to the Docker Engine, and the containers with mqedge.* labels.
 type EngineStatus struct {
 	Socket     string            `json:"socket"`
 	Connected  bool              `json:"connected"`
-	Error      string            `json:"error"` // why not
+	Error      string            `json:"error"` // Why it is not connected.
 	Containers []ContainerStatus `json:"containers"`
 }
 
-// ContainerStatus is a container that has labels of ours.
+// ContainerStatus describes a container with mqedge.* labels.
 type ContainerStatus struct {
 	Name      string   `json:"name"`
-	Announced int      `json:"offers"`   // endpoints
-	Reason    string   `json:"reason"`   // why there are none, or why it is impaired
-	Wrong     bool     `json:"wrong"`    // the reason is a mistake rather than a state
-	Warnings  []string `json:"warnings"` // labels that mean nothing
+	Announced int      `json:"offers"`   // The number of announced endpoints.
+	Reason    string   `json:"reason"`   // Why it has no endpoints, or is impaired (paused, unhealthy or starting).
+	Wrong     bool     `json:"wrong"`    // It is misconfigured, or one of its endpoints was refused.
+	Warnings  []string `json:"warnings"` // For example about unknown labels.
 }
 
-// State is announced, wrong or waiting.
+// State returns "announced", "wrong" or "waiting".
 func (c ContainerStatus) State() string {
 	switch {
 	case c.Announced > 0:
@@ -53,21 +56,21 @@ func (c ContainerStatus) State() string {
 	return "waiting"
 }
 
-// Status says how all announcements and containers are.
+// Status returns the current state of all endpoints and containers.
 func (a *Announcer) Status() Status {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var out Status
-	announced, refused := make(map[string]int), make(map[string]bool) // by run of a container
+	announced, refused := make(map[string]int), make(map[string]bool) // Keyed by runOf, which identifies one start of a container.
 	for _, e := range a.entries {
-		s := EndpointStatus{Service: e.Service, Address: a.reached(e).addr, Node: e.Facts[FactNode], Weight: e.Weight, Container: e.container}
-		s.State, s.Reason = e.state()
+		s := EndpointStatus{Service: e.Service, Address: a.resolvedKey(e).addr, Node: e.Facts[FactNode], Weight: e.Weight, Container: e.container}
+		s.State, s.Reason = e.stateAndReason()
 		out.Announcements = append(out.Announcements, s)
-		if e.refused != "" {
-			refused[e.run] = true
+		if e.refusal != "" {
+			refused[e.runID] = true
 		}
 		if e.health.announced {
-			announced[e.run]++
+			announced[e.runID]++
 		}
 	}
 	agent := a.config.Docker
@@ -85,25 +88,25 @@ func (a *Announcer) Status() Status {
 	return out
 }
 
-// state is that of [EndpointStatus], with the reason. Announcer.mu is held.
-func (e *entry) state() (state, reason string) {
+// stateAndReason returns the State and Reason of the entry's [EndpointStatus]. Announcer.mu is held.
+func (e *entry) stateAndReason() (state, reason string) {
 	switch {
-	case e.refused != "" && e.note != "":
-		return "refused", e.refused + "; " + e.note
-	case e.refused != "":
-		return "refused", e.refused
-	case !e.health.announced && e.failure == "":
+	case e.refusal != "" && e.note != "":
+		return "refused", e.refusal + "; " + e.note
+	case e.refusal != "":
+		return "refused", e.refusal
+	case !e.health.announced && e.checkError == "":
 		return "waiting", "its first health check has not finished yet"
 	case !e.health.announced:
-		return "waiting", "its health check has not succeeded yet: " + e.failure
+		return "waiting", "its health check has not succeeded yet: " + e.checkError
 	case e.docker.impairment != "":
 		return e.announcement().Health.String(), e.docker.reason
 	case e.health.current() == gossip.Up:
-		return "up", cmp.Or(e.failure, e.note)
-	case e.health.current() == gossip.Down && e.failure == "":
+		return "up", cmp.Or(e.checkError, e.note)
+	case e.health.current() == gossip.Down && e.checkError == "":
 		return "down", "its health check has not succeeded often enough in a row yet"
 	}
-	return e.health.current().String(), e.failure
+	return e.health.current().String(), e.checkError
 }
 
 // MarshalJSON implements json.Marshaler.

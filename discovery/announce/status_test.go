@@ -22,7 +22,7 @@ func TestARecoveringEndpointHasItsNodeAndAReason(t *testing.T) {
 	e := a.entries[0]
 	e.Check.Rise, e.Check.Fall = 2, 1
 	for _, result := range []error{nil, nil, errors.New("refused"), nil} {
-		a.checked(e, result)
+		a.recordCheck(e, result)
 	}
 	if s := a.Status().Announcements[0]; s.Node != "node2" || s.State != "down" || s.Reason == "" {
 		t.Errorf("%+v", s)
