@@ -5,5 +5,5 @@
 // the last good addresses of that version stay in use. For example, if the AAAA query times out while the A query succeeds, only the IPv4
 // endpoints are updated.
 //
-// The endpoints are sorted by address, so that all edges that get the same records have the same list.
+// The endpoints are sorted, so that all edges that get the same records have the same list.
 package dns

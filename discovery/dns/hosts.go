@@ -21,7 +21,7 @@ type hosts struct {
 	query     resolve.QueryFunc
 	inherited map[string][]netip.Addr // The addresses from before a reload or an upgrade, by name without a final dot.
 	byName    map[string]*host
-	late      chan struct{} // It signals that addresses may have changed since the last lookup.
+	late      chan struct{} // Signals a late response: one that arrived after lookUp had returned.
 }
 
 type host struct {
@@ -82,13 +82,13 @@ func (h *hosts) addresses(name string) ([]netip.Addr, error) {
 		host.usable = ips
 	}
 	if err != nil || len(ips) == 0 {
-		return host.usable, reason(err)
+		return host.usable, emptyResultError(err)
 	}
 	return ips, nil
 }
 
-// watchUntil calls onLate after each late response, until end has a value. It returns that value.
-func (h *hosts) watchUntil(end <-chan bool, onLate func()) bool {
+// watchUntil calls onLate after each late response, until end delivers the result of [Source.wait], which it returns.
+func (h *hosts) watchUntil(end <-chan bool, onLate func()) (queryIsDue bool) {
 	for {
 		select {
 		case result := <-end:

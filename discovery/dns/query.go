@@ -23,7 +23,7 @@ func (s *Source) query(ctx context.Context, targets *hosts) ([]*net.SRV, error) 
 	if s.o.Type == SRV {
 		var err error
 		if _, records, err = s.resolver.LookupSRV(ctx, "", "", s.o.Name); len(records) == 0 {
-			return nil, reason(err)
+			return nil, emptyResultError(err)
 		}
 	}
 	// The resolver shuffles the records. Without an order, a different target's failure would be logged each time.
@@ -38,14 +38,14 @@ func (s *Source) query(ctx context.Context, targets *hosts) ([]*net.SRV, error) 
 	return records, nil
 }
 
-// endpoints returns the endpoints of the records, ordered by address. It also returns an error if some are missing or may be out of date.
+// endpoints returns the sorted endpoints of the records. It also returns an error if some are missing or may be out of date.
 func (s *Source) endpoints(records []*net.SRV, targets *hosts) (endpoints []balancer.Endpoint, err error) {
-	best := slices.MinFunc(records, func(a, b *net.SRV) int { return cmp.Compare(a.Priority, b.Priority) }).Priority
+	bestPriority := slices.MinFunc(records, func(a, b *net.SRV) int { return cmp.Compare(a.Priority, b.Priority) }).Priority
 	for _, r := range records {
 		if !isAvailable(r) {
 			continue
 		}
-		e := balancer.Endpoint{Weight: max(uint32(r.Weight), 1), Backup: r.Priority != best, Source: "dns"}
+		e := balancer.Endpoint{Weight: max(uint32(r.Weight), 1), Backup: r.Priority != bestPriority, Source: "dns"}
 		ips, failure := targets.addresses(r.Target)
 		if s.o.Type == SRV {
 			e.Name = withoutDot(r.Target)
@@ -62,7 +62,7 @@ func (s *Source) endpoints(records []*net.SRV, targets *hosts) (endpoints []bala
 	if len(endpoints) == 0 {
 		return nil, cmp.Or(err, errEmpty)
 	}
-	slices.SortFunc(endpoints, order)
+	slices.SortFunc(endpoints, compareEndpoints)
 	endpoints = slices.CompactFunc(endpoints, func(a, b balancer.Endpoint) bool { return a.Addr == b.Addr })
 	if len(endpoints) > maxEndpoints {
 		endpoints = endpoints[:maxEndpoints]
@@ -74,8 +74,8 @@ func (s *Source) endpoints(records []*net.SRV, targets *hosts) (endpoints []bala
 // isAvailable is false for a record which states that there is no such service (RFC 2782).
 func isAvailable(r *net.SRV) bool { return r.Port != 0 && r.Target != "." }
 
-// order puts primaries first: of an address with two priorities, the better one is kept.
-func order(a, b balancer.Endpoint) int {
+// compareEndpoints puts primaries before backups, and sorts each group by address, and then by descending weight.
+func compareEndpoints(a, b balancer.Endpoint) int {
 	if a.Backup != b.Backup {
 		if b.Backup {
 			return -1
@@ -85,8 +85,9 @@ func order(a, b balancer.Endpoint) int {
 	return cmp.Or(netip.MustParseAddrPort(a.Addr).Compare(netip.MustParseAddrPort(b.Addr)), cmp.Compare(b.Weight, a.Weight), strings.Compare(a.Name, b.Name))
 }
 
-// reason removes ports and ids, which differ each time, so that a repeated failure is logged only once.
-func reason(err error) error {
+// emptyResultError says why a query gave no usable result; err may be nil. It removes ports and ids, which differ each time, so that a
+// repeated failure is logged only once.
+func emptyResultError(err error) error {
 	dnsError, ok := errors.AsType[*net.DNSError](err)
 	switch {
 	case err == nil:

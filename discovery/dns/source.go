@@ -57,13 +57,12 @@ const (
 
 // Source finds the endpoints that DNS lists for a name.
 type Source struct {
-	o        Options
-	resolver *net.Resolver
-	queried  problem.Latest
+	o            Options
+	resolver     *net.Resolver
+	queryFailure problem.Latest
 }
 
-// New returns a source that starts to query when Run is called. If the options cannot work, the error names the configuration key to
-// change.
+// New returns a source that starts to query when Run is called. Its errors name configuration keys.
 func New(o Options) (*Source, error) {
 	o.Type = cmp.Or(o.Type, A)
 	switch {
@@ -105,14 +104,14 @@ func (s *Source) Run(ctx context.Context, previous discovery.Report, update func
 	var current []balancer.Endpoint
 	var failure error // The error of the latest query.
 	targets := newHosts(s.resolver.LookupNetIP, s.o.Name, previous.Ready)
-	defer targets.keepOnly(nil)
+	defer targets.keepOnly(nil) // End all lookups.
 	report := func(next []balancer.Endpoint, err error) {
 		changed := len(next) > 0 && !slices.Equal(next, current)
 		if len(next) > 0 {
 			current = next
 		}
 		s.log(len(current), failure, err)
-		failure = s.queried.Set(err)
+		failure = s.queryFailure.Set(err)
 		if changed {
 			update(discovery.Report{Query: s.o.Name, Ready: slices.Clone(current)})
 		}
@@ -171,7 +170,8 @@ func (s *Source) wait(ctx context.Context, pause, interval time.Duration) bool {
 
 // Problem returns why the latest query failed, or nil.
 func (s *Source) Problem() error {
-	return s.queried.Err(problem.DiscoveryFailing, "upstream DNS name "+s.o.Name, "the DNS query for "+s.o.Name+" fails, so its endpoints are missing or may be out of date")
+	return s.queryFailure.Err(problem.DiscoveryFailing, "upstream DNS name "+s.o.Name,
+		"the DNS query for "+s.o.Name+" fails, so its endpoints are missing or may be out of date")
 }
 
 // log writes a line when queries begin to fail, fail for a different reason, or succeed again. A failure that repeats is logged only once.
