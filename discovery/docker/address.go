@@ -12,146 +12,151 @@ import (
 	"strings"
 )
 
-// hostAddress is how others reach this host.
+// hostAddress is how edges reach this host.
 type hostAddress struct {
-	override netip.Addr // announced for ports of the host, if valid
-	own      netip.Addr // may not be known
+	override netip.Addr // Options.Host. If valid, it is announced for the host's ports.
+	ownIP    netip.Addr // From Options.Own. Only its IP version matters. Invalid while unknown.
 }
 
-// family returns an address of the family that others use.
-func (w hostAddress) family() netip.Addr {
-	if w.override.IsValid() {
-		return w.override.Unmap()
+// family returns an address with the IP version that edges use, if known.
+func (h hostAddress) family() netip.Addr {
+	if h.override.IsValid() {
+		return h.override.Unmap()
 	}
-	return w.own.Unmap()
+	return h.ownIP.Unmap()
 }
 
-// port returns the address of a port of the host, for others.
-func (w hostAddress) port(n int) string {
-	if w.override.IsValid() {
-		return join(w.override, n)
+// withPort returns the address to announce for a host port. Without an override it is ":PORT", and gossip fills in this host's IP.
+func (h hostAddress) withPort(n int) string {
+	if h.override.IsValid() {
+		return joinAddrPort(h.override, n)
 	}
 	return ":" + strconv.Itoa(n)
 }
 
-func join(ip netip.Addr, port int) string {
+func joinAddrPort(ip netip.Addr, port int) string {
 	return netip.AddrPortFrom(ip.Unmap(), uint16(port)).String()
 }
 
-// location is where others reach a server.
+// location is where edges reach a server.
 type location struct {
 	addr string
-	note string
+	note string // A hint for operators, or "".
 }
 
 const (
-	noteLoopback = "the address is a loopback address, so edges on other hosts ignore it"
-	noteInside   = "port %d is not published, so the container is reachable only from hosts that can reach its network %s"
+	noteLoopback    = "the address is a loopback address, so edges on other hosts ignore it"
+	noteUnpublished = "port %d is not published, so the container is reachable only from hosts that can reach its network %s"
 )
 
-// reach returns where others reach a server of the container.
-func (k *inspected) reach(s server, network string, own hostAddress) (location, error) {
+// locate returns where edges reach a server in the container. network is the value of the label mqedge.network. If it is "", a published
+// port is preferred to the container's own IP address.
+func (k *knownContainer) locate(s server, network string, host hostAddress) (location, error) {
 	d := k.details
-	if _, joins := d.joins(); joins {
-		if k.target == nil {
+	if _, sharesNetwork := d.networkOwnerID(); sharesNetwork {
+		if k.networkOwner == nil {
 			return location{}, errors.New("it uses the network of another container, which was not found")
 		}
-		d.HostConfig, d.NetworkSettings = k.target.HostConfig, k.target.NetworkSettings
+		d.HostConfig, d.NetworkSettings = k.networkOwner.HostConfig, k.networkOwner.NetworkSettings
 	}
 	switch {
 	case d.HostConfig.NetworkMode == "host":
-		return reachOnHost(s, own), nil
+		return locateOnHost(s, host), nil
 	case d.HostConfig.NetworkMode == "none":
 		return location{}, errors.New("it has no network")
 	case s.ip.IsValid() && s.ip.IsLoopback():
-		return location{}, fmt.Errorf("%s makes it listen on %s, which is reachable only inside the container: change the value to 0.0.0.0:%d", s.from, s.ip, s.port)
+		return location{}, fmt.Errorf("%s makes it listen on %s, which is reachable only inside the container: change the value to 0.0.0.0:%d",
+			s.bindVariable, s.ip, s.port)
 	case network == "":
-		if found, published, err := d.published(s.port, own); published || err != nil {
+		if found, published, err := d.locatePublished(s.port, host); published || err != nil {
 			return found, err
 		}
 	}
-	return d.inside(s.port, network, own)
+	return d.locateOnNetwork(s.port, network, host)
 }
 
-// reachOnHost is reach for a container with the host's network.
-func reachOnHost(s server, own hostAddress) location {
+// locateOnHost is locate for a container with the host's network.
+func locateOnHost(s server, host hostAddress) location {
 	if !s.ip.IsValid() || s.ip.IsUnspecified() {
-		return location{addr: own.port(s.port)}
+		return location{addr: host.withPort(s.port)}
 	}
-	p := location{addr: join(s.ip, s.port)}
+	p := location{addr: joinAddrPort(s.ip, s.port)}
 	if s.ip.IsLoopback() {
 		p.note = noteLoopback
 	}
 	return p
 }
 
-// published returns the port of the host that leads to a port of the container, preferably one on all addresses of the host.
-func (d details) published(port int, own hostAddress) (found location, published bool, err error) {
+// locatePublished returns the host address at which Docker publishes a port of the container.
+func (d details) locatePublished(port int, host hostAddress) (found location, published bool, err error) {
+	const rankWildcard, rankSpecific, rankLoopback = 0, 1, 2 // The lowest rank wins.
 	type candidate struct {
 		location
 		rank, port int
 	}
 	var all []candidate
-	family := own.family()
-	var other bool // it is published for the other family only
-	for _, m := range d.NetworkSettings.Ports[fmt.Sprintf("%d/tcp", port)] {
-		n, err := parsePort(m.HostPort)
+	family := host.family()
+	var publishedForOtherFamily bool
+	for _, binding := range d.NetworkSettings.Ports[fmt.Sprintf("%d/tcp", port)] {
+		number, err := parsePort(binding.HostPort)
 		if err != nil {
-			continue // not assigned yet
+			continue // Docker has not assigned the port yet.
 		}
-		if m.HostIP == "" {
-			all = append(all, candidate{location{addr: own.port(n)}, 0, n})
+		if binding.HostIP == "" {
+			all = append(all, candidate{location: location{addr: host.withPort(number)}, rank: rankWildcard, port: number})
 			continue
 		}
-		ip, err := netip.ParseAddr(m.HostIP)
+		ip, err := netip.ParseAddr(binding.HostIP)
 		switch {
 		case err != nil:
 		case ip.IsUnspecified() && family.IsValid() && family.Is4() != ip.Is4():
-			other = true
+			publishedForOtherFamily = true
 		case ip.IsUnspecified():
-			all = append(all, candidate{location{addr: own.port(n)}, 0, n})
+			all = append(all, candidate{location: location{addr: host.withPort(number)}, rank: rankWildcard, port: number})
 		case ip.IsLoopback():
-			all = append(all, candidate{location{join(ip, n), noteLoopback}, 2, n})
+			all = append(all, candidate{location: location{addr: joinAddrPort(ip, number), note: noteLoopback}, rank: rankLoopback, port: number})
 		default:
-			all = append(all, candidate{location{addr: join(ip.WithZone(""), n)}, 1, n})
+			all = append(all, candidate{location: location{addr: joinAddrPort(ip.WithZone(""), number)}, rank: rankSpecific, port: number})
 		}
 	}
 	if len(all) == 0 {
-		if other {
+		if publishedForOtherFamily {
 			return location{}, false, fmt.Errorf("port %d is not published for the IP version of this host's address %s: publish it for both IPv4 and IPv6, or set gossip.docker.host", port, family)
 		}
 		return location{}, false, nil
 	}
 	best := slices.MinFunc(all, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.port, b.port), strings.Compare(a.addr, b.addr)) // any, but always the same
+		// Port and address only make the choice deterministic.
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.port, b.port), strings.Compare(a.addr, b.addr))
 	})
 	return best.location, true, nil
 }
 
-// inside returns the container's own address on one of its networks.
-func (d details) inside(port int, network string, own hostAddress) (location, error) {
+// locateOnNetwork returns the container's own address on the named Docker network, or on any of its networks if network is "".
+func (d details) locateOnNetwork(port int, network string, host hostAddress) (location, error) {
 	networks := slices.Sorted(maps.Keys(d.NetworkSettings.Networks))
 	if network != "" {
 		if !slices.Contains(networks, network) {
-			return location{}, fmt.Errorf("it is not attached to the network %s (its networks: %s)", clean(network), cmp.Or(clean(strings.Join(networks, ", ")), "none"))
+			return location{}, fmt.Errorf("it is not attached to the network %s (its networks: %s)",
+				sanitize(network), cmp.Or(sanitize(strings.Join(networks, ", ")), "none"))
 		}
 		networks = []string{network}
 	}
 	for _, name := range networks {
-		ip := d.NetworkSettings.Networks[name].address(own.family())
+		ip := d.NetworkSettings.Networks[name].address(host.family())
 		if !ip.IsValid() {
 			continue
 		}
 		p := location{addr: net.JoinHostPort(ip.String(), strconv.Itoa(port))}
 		if network == "" {
-			p.note = fmt.Sprintf(noteInside, port, clean(name))
+			p.note = fmt.Sprintf(noteUnpublished, port, sanitize(name))
 		}
 		return p, nil
 	}
 	return location{}, fmt.Errorf("it has no IP address: publish port %d, or run it with --network host", port)
 }
 
-// address returns an address of the family, or else any.
+// address returns the container's IP address, preferably with the same IP version as family.
 func (a attachment) address(family netip.Addr) netip.Addr {
 	four, _ := netip.ParseAddr(a.IPAddress)
 	six, _ := netip.ParseAddr(a.GlobalIPv6Address)

@@ -14,33 +14,38 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// Options are the settings of an agent. Only Socket is required.
+// Options are the settings of an [Agent]. Only Socket is required.
 type Options struct {
-	// Socket is the address of the Engine: a path, unix://PATH, or tcp://HOST:PORT, as proxies of the socket have it.
+	// Socket is the address of the Docker Engine: a path, unix://PATH, or tcp://HOST:PORT for a Docker socket proxy.
 	Socket string
-	// Host is the address to announce for ports of the host. If it is not valid, the host of the address is left empty.
+	// Host is the IP address to announce for this machine's ports. If it is zero, they are reported as ":PORT".
 	Host netip.Addr
-	// Own returns the address at which others reach this host, of which only the family is used. It may not be known yet. May be nil.
+	// Own returns this machine's IP address, or zero while that is unknown. If Host is zero, Own decides whether a container's IPv4 or IPv6
+	// addresses are used. Own may be nil.
 	Own func() netip.Addr
 	Log *slog.Logger // nil means none
 
-	resync time.Duration // for tests
+	resync time.Duration // For tests.
 }
 
 const (
 	resyncEvery = 30 * time.Second
-	retryEvery  = 2 * time.Second // for containers that could not be inspected
+	retryEvery  = 2 * time.Second // The interval for retrying failed inspections.
 	batchDelay  = 30 * time.Millisecond
 
 	minPause   = 200 * time.Millisecond
 	maxPause   = 10 * time.Second
-	stableTime = 5 * time.Second // a stream of events that lasted this long may end without a warning
+	stableTime = 5 * time.Second // An event stream that lasted this long may end without a warning.
 
-	// stopMemory is how long a container that received a stop signal is considered to be stopping.
-	stopMemory = 5 * time.Minute
+	// maxStoppingTime is how long a container that received a stop signal is considered to be stopping.
+	maxStoppingTime = 5 * time.Minute
+
+	// maxNetworkHops limits a chain of containers in which each uses the network of the next.
+	maxNetworkHops = 4
 )
 
-// Agent watches the containers of an Engine. Its methods may be called concurrently.
+// Agent watches the containers of a Docker Engine, and reports their endpoints. Do not confuse it with the agent process, in which it
+// runs. A reload or an upgrade can replace it with a new Agent. Its methods may be called concurrently.
 type Agent struct {
 	o      Options
 	engine *engine
@@ -50,30 +55,30 @@ type Agent struct {
 	state State
 
 	// Only used by Run.
-	known            map[string]*inspected // by id
-	isolated         isolation             // the networks that a rootless Engine hides from the host
-	foundAtStart     []string              // the ids in the first list; the agent has not seen these containers start
+	known            map[string]*knownContainer // By container id.
+	isolated         isolation                  // The networks that a rootless Engine hides from the host.
+	foundAtStart     []string                   // The ids in the first list. The Agent has not seen these containers start.
 	hasListed        bool
 	published        []Container
 	hasPublished     bool
 	disconnectLogged bool
 	tooManyLogged    bool
-	reported         map[string]report
+	logged           map[string]logState
 }
 
-// inspected is what the Engine reported about a container.
-type inspected struct {
-	details    details
-	failed     string     // why the latest inspection failed; details are older
-	ended      string     // why it does not run, from an event after the latest inspection
-	impairment Impairment // from an event after the latest inspection
-	phase      Phase
-	stopping   time.Time  // when it received a stop signal; zero if not
-	target     *details   // the container whose network it uses, if not its own
-	previous   *Container // from the previous agent; then only the id and the run are set in details
+// knownContainer combines a container's latest inspection with the events since then.
+type knownContainer struct {
+	details      details
+	inspectError string     // Why the latest inspection failed, or "". If set, details is outdated or empty.
+	endReason    string     // Why the container has ended, if an event has said so.
+	impairment   Impairment // Paused or Unhealthy, if an event has said so.
+	phase        Phase      // Whether it has been healthy since its start.
+	stopSignalAt time.Time  // When it received a stop signal, or zero.
+	networkOwner *details   // The container whose network it shares, if any.
+	inherited    *Container // The previous Agent's entry, until an inspection succeeds. Meanwhile details has only ID and StartedAt.
 }
 
-// New opens no connection.
+// New returns an Agent, without connecting.
 func New(o Options) (*Agent, error) {
 	e, err := newEngine(o.Socket)
 	if err != nil {
@@ -88,28 +93,31 @@ func New(o Options) (*Agent, error) {
 	if o.resync <= 0 {
 		o.resync = resyncEvery
 	}
-	return &Agent{o: o, engine: e, log: o.Log, known: make(map[string]*inspected), reported: make(map[string]report)}, nil
+	return &Agent{o: o, engine: e, log: o.Log, known: make(map[string]*knownContainer), logged: make(map[string]logState)}, nil
 }
 
-// Run calls notify with all containers that have labels of mqedge, whenever one of them changes, until ctx ends. It does not call it before
-// the Engine has answered, and continues while the Engine does not answer. before is the latest result of the agent that this one replaces.
-// It is used for a container until the Engine has reported it, and to remember which ones have booted or are stopping.
-func (a *Agent) Run(ctx context.Context, before []Container, notify func([]Container)) {
+// Run calls onChange with all containers that have mqedge.* labels, whenever one of them changes, until ctx ends. The first call waits
+// until the Engine has responded. Run reconnects whenever the connection fails.
+//
+// previous is the last list of the Agent that this one replaces. Each entry is used until its container has been inspected. The list also
+// tells which containers have already been healthy, or are stopping.
+func (a *Agent) Run(ctx context.Context, previous []Container, onChange func([]Container)) {
 	defer a.engine.close()
-	for _, c := range before {
-		k := &inspected{previous: &c, stopping: c.Stopping, phase: c.handedPhase()}
-		k.details.ID, k.details.State.StartedAt = c.ID, c.Run
+	for _, c := range previous {
+		startedAt, stopSignalAt := c.Run, c.Stopping
+		k := &knownContainer{inherited: &c, stopSignalAt: stopSignalAt, phase: c.inheritedPhase()}
+		k.details.ID, k.details.State.StartedAt = c.ID, startedAt
 		a.known[c.ID] = k
 	}
 	pause := time.Duration(0)
 	for ctx.Err() == nil {
 		began := time.Now()
-		err := a.watch(ctx, notify)
+		err := a.watch(ctx, onChange)
 		if ctx.Err() != nil {
 			return
 		}
-		lasted := errors.Is(err, errStreamEnded) && time.Since(began) > stableTime
-		if lasted {
+		wasStable := errors.Is(err, errStreamEnded) && time.Since(began) > stableTime
+		if wasStable {
 			pause = 0
 		} else {
 			a.disconnected(err)
@@ -119,82 +127,82 @@ func (a *Agent) Run(ctx context.Context, before []Container, notify func([]Conta
 	}
 }
 
-// watch follows the Engine until a request fails.
-func (a *Agent) watch(ctx context.Context, notify func([]Container)) error {
+// watch connects to the Engine, and tracks its containers until the connection fails.
+func (a *Agent) watch(ctx context.Context, onChange func([]Container)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if err := a.engine.negotiate(ctx); err != nil {
 		return err
 	}
 	a.isolated = a.engine.readIsolation(ctx)
-	stream, err := a.engine.events(ctx) // before the list, so that no change is missed
+	stream, err := a.engine.events(ctx) // Subscribe before listing, so that no change is missed.
 	if err != nil {
 		return err
 	}
-	p := newPending()
-	ended := make(chan error, 1)
-	go func() { ended <- stream.read(p) }()
-	l := newInspections(ctx, a.inspect)
+	changes := newPending()
+	streamEnded := make(chan error, 1)
+	go func() { streamEnded <- stream.read(changes) }()
+	queue := newInspections(ctx, a.inspect)
 	defer func() {
 		cancel()
 		stream.close()
-		ended <- <-ended // wait for its end
-		l.wait()
+		<-streamEnded // Wait for the goroutine that reads the stream.
+		queue.wait()
 	}()
-	if err := a.inspectAll(ctx, l); err != nil {
+	if err := a.inspectAll(ctx, queue); err != nil {
 		return err
 	}
 	a.connected()
-	return a.follow(ctx, watchState{pending: p, ended: ended, inspections: l, notify: notify})
+	return a.runLoop(ctx, watchState{pending: changes, streamEnded: streamEnded, inspections: queue, onChange: onChange})
 }
 
-// watchState has the sources of news while the Engine is watched.
+// watchState is the state of one call of [Agent.watch].
 type watchState struct {
-	pending     *pending
-	ended       chan error // gets the result of the stream of events
+	pending     *pendingChanges
+	streamEnded chan error // Receives the error that ended the event stream.
 	inspections *inspections
-	notify      func([]Container)
+	onChange    func([]Container)
 }
 
-func (a *Agent) follow(ctx context.Context, f watchState) error {
+func (a *Agent) runLoop(ctx context.Context, w watchState) error {
 	resync := time.NewTicker(a.o.resync)
 	retry := time.NewTicker(min(retryEvery, a.o.resync))
-	publish, due := time.NewTimer(0), true // for recent results
+	publishTimer, timerArmed := time.NewTimer(0), true // The timer combines results that arrive close together.
 	publishSoon := func() {
-		if !due {
-			due = true
-			publish.Reset(batchDelay)
+		if !timerArmed {
+			timerArmed = true
+			publishTimer.Reset(batchDelay)
 		}
 	}
 	defer resync.Stop()
 	defer retry.Stop()
-	defer publish.Stop()
+	defer publishTimer.Stop()
 	for {
 		var err error
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case err := <-f.ended:
-			f.ended <- err
+		case err := <-w.streamEnded:
+			w.streamEnded <- err // Put it back, because watch waits for it too.
 			return err
-		case <-f.pending.wake:
-			err = a.handleEvents(ctx, f)
-		case r := <-f.inspections.done:
-			if f.inspections.finish(r) {
-				err = a.update(r)
+		case <-w.pending.wake:
+			err = a.handleEvents(ctx, w)
+		case r := <-w.inspections.done:
+			if w.inspections.finish(r) {
+				err = a.applyInspection(r)
 				publishSoon()
 			}
-		case <-publish.C:
-			due = false
-			a.publish(f)
+		case <-publishTimer.C:
+			timerArmed = false
+			a.publishIfReady(w)
 		case <-retry.C:
 			for id, k := range a.known {
-				if k.failed != "" {
-					f.inspections.start(id)
+				if k.inspectError != "" {
+					w.inspections.start(id)
 				}
 			}
 		case <-resync.C:
-			err = a.inspectAll(ctx, f.inspections)
+			err = a.inspectAll(ctx, w.inspections)
 			publishSoon()
 		}
 		if err != nil {
@@ -203,43 +211,42 @@ func (a *Agent) follow(ctx context.Context, f watchState) error {
 	}
 }
 
-// publish reports the containers. The first time it waits for all inspections, because the result replaces what was reported before a
-// reload.
-func (a *Agent) publish(f watchState) {
-	if a.hasPublished || f.inspections.idle() {
-		a.notify(f.notify)
+// publishIfReady holds the first list back until all inspections have finished, because that list replaces the previous Agent's.
+func (a *Agent) publishIfReady(w watchState) {
+	if a.hasPublished || w.inspections.idle() {
+		a.publishIfChanged(w.onChange)
 	}
 }
 
-// handleEvents processes pending events. A container that stops is removed before the Engine is asked for details.
-func (a *Agent) handleEvents(ctx context.Context, f watchState) error {
-	if !beat.Sleep(ctx, batchDelay) { // more events may follow at once
+// handleEvents processes pending events. It publishes before it inspects, so that a stopping container loses its endpoints at once.
+func (a *Agent) handleEvents(ctx context.Context, w watchState) error {
+	if !beat.Sleep(ctx, batchDelay) { // More events may follow at once.
 		return ctx.Err()
 	}
-	changes, overflow := f.pending.takeAll()
+	changes, overflow := w.pending.takeAll()
 	for id, c := range changes {
 		if k := a.known[id]; k != nil {
 			a.applyEvent(k, c)
 		}
 	}
-	a.publish(f)
+	a.publishIfReady(w)
 	if overflow {
-		return a.inspectAll(ctx, f.inspections)
+		return a.inspectAll(ctx, w.inspections)
 	}
 	for id, c := range changes {
-		for _, concerned := range a.affected(id, c) {
-			f.inspections.start(concerned)
+		for _, affectedID := range a.affected(id, c) {
+			w.inspections.start(affectedID)
 		}
 	}
 	return nil
 }
 
 // applyEvent updates a container by what an event says, without an inspection.
-func (a *Agent) applyEvent(k *inspected, c change) {
-	k.ended = cmp.Or(c.ended, k.ended)
+func (a *Agent) applyEvent(k *knownContainer, c change) {
+	k.endReason = cmp.Or(c.ended, k.endReason)
 	k.impairment = cmp.Or(c.impairment, k.impairment)
-	if c.signal != "" && k.details.stops(c.signal) {
-		k.stopping = time.Now()
+	if c.signal != "" && k.details.isStopSignal(c.signal) {
+		k.stopSignalAt = time.Now()
 	}
 }
 
@@ -250,7 +257,7 @@ func (a *Agent) affected(id string, c change) []string {
 		ids = append(ids, id)
 	}
 	for other, k := range a.known {
-		if k.target != nil && k.target.ID == id {
+		if k.networkOwner != nil && k.networkOwner.ID == id {
 			ids = append(ids, other)
 		}
 	}
@@ -258,8 +265,8 @@ func (a *Agent) affected(id string, c change) []string {
 }
 
 // inspectAll lists the containers and inspects each.
-func (a *Agent) inspectAll(ctx context.Context, l *inspections) error {
-	ids, err := a.list(ctx)
+func (a *Agent) inspectAll(ctx context.Context, queue *inspections) error {
+	ids, err := a.listLabelled(ctx)
 	if err != nil {
 		return err
 	}
@@ -272,61 +279,62 @@ func (a *Agent) inspectAll(ctx context.Context, l *inspections) error {
 		}
 	}
 	for _, id := range ids {
-		l.start(id)
+		queue.start(id)
 	}
 	return nil
 }
 
-// list returns the containers that have labels of mqedge.
-func (a *Agent) list(ctx context.Context) (ids []string, err error) {
+// listLabelled returns the ids of the containers with mqedge.* labels.
+func (a *Agent) listLabelled(ctx context.Context) (ids []string, err error) {
 	list, err := a.engine.list(ctx)
 	if err != nil {
 		return nil, err
 	}
-	over := 0
+	ignored := 0
 	for _, l := range list {
 		switch {
 		case !labelled(l.Labels):
 		case len(ids) == maxContainers:
-			over++
+			ignored++
 		default:
 			ids = append(ids, l.ID)
 		}
 	}
-	if over > 0 && !a.tooManyLogged {
-		a.log.Warn("too many containers have mqedge.* labels; some are ignored", "used", maxContainers, "rest", over)
+	if ignored > 0 && !a.tooManyLogged {
+		a.log.Warn("too many containers have mqedge.* labels; some are ignored", "used", maxContainers, "rest", ignored)
 	}
-	a.tooManyLogged = over > 0
+	a.tooManyLogged = ignored > 0
 	return ids, nil
 }
 
 func (a *Agent) forget(id string) {
 	delete(a.known, id)
-	delete(a.reported, id)
+	delete(a.logged, id)
 }
 
 // inspect inspects a container, and the one whose network it uses.
 func (a *Agent) inspect(ctx context.Context, id string) inspection {
 	r := inspection{id: id}
 	if r.details, r.err = a.engine.inspect(ctx, id); r.err == nil {
-		r.target, r.err = a.target(ctx, r.details)
+		r.networkOwner, r.err = a.inspectNetworkOwner(ctx, r.details)
 	}
 	return r
 }
 
-// update stores the result of an inspection. It only returns errors of the Engine, after which other requests would fail too.
-func (a *Agent) update(r inspection) error {
+// applyInspection stores the result of an inspection. It returns an error only if other requests would fail too, as when the Engine is
+// unreachable.
+func (a *Agent) applyInspection(r inspection) error {
 	switch {
 	case errors.Is(r.err, errNotFound):
 		a.forget(r.id)
 		return nil
-	case isAnswer(r.err):
+	case affectsOneRequest(r.err):
 		k := a.known[r.id]
 		if k == nil {
-			k = &inspected{details: details{ID: r.id}}
+			k = &knownContainer{details: details{ID: r.id}}
 			a.known[r.id] = k
 		}
-		k.failed = r.err.Error()
+		k.inspectError = r.err.Error()
 		return nil
 	case r.err != nil:
 		return r.err
@@ -334,42 +342,44 @@ func (a *Agent) update(r inspection) error {
 		a.forget(r.id)
 		return nil
 	}
-	next := &inspected{details: r.details, target: r.target, phase: r.details.phase(a.knownPhase(r.id, r.details), time.Now())}
-	if before := a.known[r.id]; before != nil && !before.stopping.IsZero() &&
-		r.details.runs() && before.details.State.StartedAt == r.details.State.StartedAt && time.Since(before.stopping) < stopMemory {
-		next.stopping = before.stopping
+	phase := r.details.phase(a.knownPhase(r.id, r.details), time.Now())
+	next := &knownContainer{details: r.details, networkOwner: r.networkOwner, phase: phase}
+	before := a.known[r.id]
+	runsWithoutRestart := before != nil && r.details.isRunning() && before.details.State.StartedAt == r.details.State.StartedAt
+	stillStopping := runsWithoutRestart && !before.stopSignalAt.IsZero() && time.Since(before.stopSignalAt) < maxStoppingTime
+	if stillStopping {
+		next.stopSignalAt = before.stopSignalAt
 	}
 	a.known[r.id] = next
 	return nil
 }
 
-// target returns the container whose network d uses, or nil if d has its own or the container cannot be found.
-func (a *Agent) target(ctx context.Context, d details) (*details, error) {
-	id, ok := d.joins()
-	for hops := 0; ok && hops < 4; hops++ {
+// inspectNetworkOwner returns the container whose network d uses, or nil if d has its own or the container cannot be found.
+func (a *Agent) inspectNetworkOwner(ctx context.Context, d details) (*details, error) {
+	id, ok := d.networkOwnerID()
+	for hops := 0; ok && hops < maxNetworkHops; hops++ {
 		t, err := a.engine.inspect(ctx, id)
 		switch {
-		case errors.Is(err, errNotFound) || isAnswer(err):
+		case errors.Is(err, errNotFound) || affectsOneRequest(err):
 			return nil, nil
 		case err != nil:
 			return nil, err
 		}
-		if id, ok = t.joins(); !ok {
+		if id, ok = t.networkOwnerID(); !ok {
 			return &t, nil
 		}
 	}
 	return nil, nil
 }
 
-// notify reports the containers, if anything has changed.
-func (a *Agent) notify(notify func([]Container)) {
+func (a *Agent) publishIfChanged(onChange func([]Container)) {
 	next := a.containers()
 	if a.hasPublished && reflect.DeepEqual(next, a.published) {
 		return
 	}
 	for _, c := range next {
-		a.report(c)
+		a.logChanges(c)
 	}
 	a.published, a.hasPublished = next, true
-	notify(next)
+	onChange(next)
 }

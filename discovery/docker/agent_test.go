@@ -80,7 +80,7 @@ func TestTheStateOfAContainerIsExplained(t *testing.T) {
 			t.Fatal(err)
 		}
 		want = strings.Trim(want, "|")
-		if got := cmp.Or(d.ended(), d.explain(d.impairment())); !strings.HasPrefix(got, want) || (got == "") != (want == "") {
+		if got := cmp.Or(d.endReason(), d.explain(d.impairment())); !strings.HasPrefix(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s: %q, want %q", state, got, want)
 		}
 	}
@@ -90,13 +90,13 @@ func TestAStopSignalIsDistinguishedFromOthers(t *testing.T) {
 	for signal, want := range map[string]bool{"15": true, "9": true, "SIGTERM": true, "2": true, "1": false, "10": false, "28": false, "": false, "37": true} {
 		var d details
 		d.Config.StopSignal = "SIGRTMIN+3" // as systemd has it
-		if d.stops(signal) != want {
+		if d.isStopSignal(signal) != want {
 			t.Errorf("signal %q stops it: %v", signal, !want)
 		}
 	}
 	var d details
 	d.Config.StopSignal = "SIGHUP"
-	if !d.stops("1") {
+	if !d.isStopSignal("1") {
 		t.Error("the image's own signal does not stop it")
 	}
 }
@@ -325,7 +325,7 @@ func TestOddAnswersHarmOnlyWhatTheyAreAbout(t *testing.T) {
 		"null":      send(200, `null`),
 		"a failure": send(500, `{"message": "no such\nthing"}`),
 		"no JSON":   send(502, `<html>`),
-		"too long":  func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, maxDetails+2)) },
+		"too long":  func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, maxDetailsSize+2)) },
 		"a redirect": func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/containers/a/json", http.StatusFound)
 		},
@@ -370,7 +370,7 @@ func TestAListThatIsNotUnderstoodChangesNothing(t *testing.T) {
 }
 
 func TestEventsThatAreNotUnderstoodBeginAnew(t *testing.T) {
-	for name, line := range map[string]string{"malformed": `{"Type":`, "endless": strings.Repeat("x", maxEvent+2)} {
+	for name, line := range map[string]string{"malformed": `{"Type":`, "endless": strings.Repeat("x", maxEventSize+2)} {
 		t.Run(name, func(t *testing.T) {
 			f := newFake(t)
 			f.has("a", labels)

@@ -10,26 +10,26 @@ import (
 	"unicode"
 )
 
-// Container is a container with labels of mqedge.
+// Container is a Docker container with mqedge.* labels.
 type Container struct {
 	ID   string
 	Name string
-	Run  string // changes with every start
+	Run  string // Docker's StartedAt timestamp, which identifies one run of the container.
 
-	Stopping time.Time // when it received a stop signal; zero if not
+	Stopping time.Time // When it received a stop signal, or zero.
 
-	Phase      Phase      `json:",omitempty"`
-	Impairment Impairment `json:",omitempty"`
+	Phase      Phase      `json:",omitempty"` // Whether it has been healthy since its start.
+	Impairment Impairment `json:",omitempty"` // Paused, Unhealthy, Starting or "".
 
-	OnHost bool // it has the host's network
+	OnHost bool // It uses the host's network.
 
 	// EMQXName is the name of its EMQX node. It lacks the @ and the host if those are unknown, and is "" if nothing is known.
 	EMQXName string `json:",omitempty"`
 
-	Endpoints []Endpoint `json:"Offers"` // the name in the handover of released versions
-	Reason    string     // why it has no endpoints, or is impaired
-	Wrong     bool       // the reason is a mistake in the labels, not a state
-	Warnings  []string   // about unknown labels
+	Endpoints []Endpoint `json:"Offers"` // Older versions use this JSON key in the state that an upgrade passes on.
+	Reason    string     // Why it has no endpoints, or is impaired.
+	Wrong     bool       // Reason is a misconfiguration, such as an invalid label.
+	Warnings  []string   // For example about unknown labels.
 }
 
 // Endpoint is an endpoint in a container.
@@ -47,15 +47,15 @@ type Endpoint struct {
 // Check is how to check whether an Endpoint works.
 type Check struct {
 	Type string // none, tcp, mqtt, http, emqx or grpc
-	Addr string // the address to check, in the form of Endpoint.Addr; "" = the endpoint itself
+	Addr string // The address to check, formatted like Endpoint.Addr. Empty means the endpoint itself.
 	Path string
 
 	Interval, Timeout time.Duration // 0 if not set
 	Rise, Fall        int           // 0 if not set
 }
 
-// listed is an entry of /containers/json.
-type listed struct {
+// listEntry is an entry of /containers/json.
+type listEntry struct {
 	ID     string `json:"Id"`
 	Names  []string
 	Image  string
@@ -83,7 +83,7 @@ type details struct {
 	RestartCount int
 	HostConfig   struct {
 		NetworkMode  string
-		PortBindings map[string][]mapping // ports to publish
+		PortBindings map[string][]portBinding // ports to publish
 	}
 	Config struct {
 		Hostname    string
@@ -97,13 +97,13 @@ type details struct {
 		Healthcheck struct{ StartPeriod time.Duration }
 	}
 	NetworkSettings struct {
-		Ports    map[string][]mapping
+		Ports    map[string][]portBinding
 		Networks map[string]attachment
 	}
 }
 
-// mapping is a port of the host that leads to one of the container.
-type mapping struct {
+// portBinding is the host address at which a container's port is published.
+type portBinding struct {
 	HostIP   string `json:"HostIp"`
 	HostPort string
 }
@@ -116,18 +116,18 @@ type attachment struct {
 
 const rtmin = 34 // the first real-time signal that the C library leaves to programs
 
-func (d details) runs() bool { return d.State.Running && !d.State.Restarting }
+func (d details) isRunning() bool { return d.State.Running && !d.State.Restarting }
 
-// joins returns the container whose network this one uses.
-func (d details) joins() (id string, ok bool) {
+// networkOwnerID returns the container whose network this one shares (--network container:ID).
+func (d details) networkOwnerID() (id string, ok bool) {
 	return strings.CutPrefix(d.HostConfig.NetworkMode, "container:")
 }
 
 // signals are the numbers of signals that images use to stop a process.
 var signals = map[string]string{"HUP": "1", "INT": "2", "QUIT": "3", "KILL": "9", "USR1": "10", "USR2": "12", "TERM": "15"}
 
-// stops reports whether a signal asks the container to stop.
-func (d details) stops(signal string) bool {
+// isStopSignal reports whether a signal asks the container to stop.
+func (d details) isStopSignal(signal string) bool {
 	number := func(s string) string {
 		s = strings.TrimPrefix(strings.ToUpper(s), "SIG")
 		if n, err := strconv.Atoi(strings.TrimPrefix(s, "RTMIN+")); err == nil && strings.HasPrefix(s, "RTMIN+") {
@@ -143,8 +143,8 @@ func (d details) stops(signal string) bool {
 	}
 }
 
-// ended returns why the container does not run, or "".
-func (d details) ended() string {
+// endReason returns why the container does not run, or "".
+func (d details) endReason() string {
 	s := d.State
 	switch {
 	case s.Restarting && s.ExitCode != 0:
@@ -152,20 +152,20 @@ func (d details) ended() string {
 	case s.Restarting:
 		return "it is restarting"
 	case !s.Running && s.Error != "":
-		return "the Docker Engine could not start it: " + clean(s.Error)
+		return "the Docker Engine could not start it: " + sanitize(s.Error)
 	case !s.Running:
 		return "it has stopped"
 	}
 	return ""
 }
 
-// containers returns the current result, ordered by name.
+// containers returns the known containers, ordered by name.
 func (a *Agent) containers() []Container {
-	own := hostAddress{override: a.o.Host, own: a.o.Own()}
+	host := hostAddress{override: a.o.Host, ownIP: a.o.Own()}
 	out := make([]Container, 0, len(a.known))
 	for id, k := range a.known {
-		c := k.container(id, own)
-		if k.previous == nil { // else the previous agent has logged them
+		c := k.container(id, host)
+		if k.inherited == nil { // An inherited container already has these warnings.
 			c.Warnings = append(c.Warnings, k.rootlessWarnings(c, a.isolated)...)
 		}
 		out = append(out, c)
@@ -176,35 +176,38 @@ func (a *Agent) containers() []Container {
 	return out
 }
 
-func (k *inspected) container(id string, own hostAddress) Container {
+func (k *knownContainer) container(id string, host hostAddress) Container {
 	d := k.details
-	if k.previous != nil {
-		return k.fromPrevious()
+	if k.inherited != nil {
+		return k.fromInherited()
 	}
-	c := Container{ID: id, Name: clean(strings.TrimPrefix(d.Name, "/")), Run: d.State.StartedAt, Stopping: k.stopping, OnHost: k.onHost()}
+	c := Container{
+		ID: id, Name: sanitize(strings.TrimPrefix(d.Name, "/")), Run: d.State.StartedAt, Stopping: k.stopSignalAt, OnHost: k.onHost(),
+	}
 	c.Name = cmp.Or(c.Name, id[:min(len(id), 12)])
 	c.Phase = k.phase
 	c.EMQXName = d.emqxName()
+	neverInspected := d.Name == ""
 	switch {
-	case k.failed != "" && d.Name == "":
-		c.Reason = k.failed
+	case k.inspectError != "" && neverInspected:
+		c.Reason = k.inspectError
 		return c
-	case k.ended != "":
-		c.Reason = k.ended
-	case !k.stopping.IsZero():
+	case k.endReason != "":
+		c.Reason = k.endReason
+	case !k.stopSignalAt.IsZero():
 		c.Reason = "it is being stopped"
 	default:
-		c.Reason = d.ended()
+		c.Reason = d.endReason()
 	}
-	runs := c.Reason == ""
-	if runs {
+	isRunning := c.Reason == ""
+	if isRunning {
 		c.Impairment = cmp.Or(k.impairment, d.impairment())
 		c.Reason = d.explain(c.Impairment)
 	}
 	specs, warnings, err := parseLabels(d.Config.Labels)
 	c.Warnings = warnings
-	if err == nil && runs && c.Phase != Booting {
-		c.Endpoints, err = k.endpoints(specs, own)
+	if err == nil && isRunning && c.Phase != Booting {
+		c.Endpoints, err = k.endpoints(specs, host)
 	}
 	if err != nil {
 		c.Endpoints, c.Reason, c.Wrong = nil, err.Error(), true
@@ -212,88 +215,90 @@ func (k *inspected) container(id string, own hostAddress) Container {
 	return c
 }
 
-// fromPrevious returns the result of the previous agent, updated by events. The Engine has not reported the container yet.
-func (k *inspected) fromPrevious() Container {
-	c := *k.previous
+// fromInherited returns a container that has not been inspected yet, as the Agent before a reload or an upgrade reported it. Later events
+// are applied.
+func (k *knownContainer) fromInherited() Container {
+	c := *k.inherited
 	switch {
-	case k.ended != "":
-		c.Endpoints, c.Reason, c.Wrong = nil, k.ended, false
-	case !k.stopping.IsZero():
-		c.Endpoints, c.Reason, c.Wrong, c.Stopping = nil, "it is being stopped", false, k.stopping
+	case k.endReason != "":
+		c.Endpoints, c.Reason, c.Wrong = nil, k.endReason, false
+	case !k.stopSignalAt.IsZero():
+		c.Endpoints, c.Reason, c.Wrong, c.Stopping = nil, "it is being stopped", false, k.stopSignalAt
 	case k.impairment != "" && !c.Wrong:
 		c.Impairment, c.Reason = k.impairment, k.details.explain(k.impairment)
 	}
 	return c
 }
 
-// onHost reports whether it uses the host's network, directly or through another container.
-func (k *inspected) onHost() bool {
+// onHost reports whether the container uses the host's network, directly or through another container.
+func (k *knownContainer) onHost() bool {
 	mode := k.details.HostConfig.NetworkMode
-	if k.target != nil {
-		mode = k.target.HostConfig.NetworkMode
+	if k.networkOwner != nil {
+		mode = k.networkOwner.HostConfig.NetworkMode
 	}
 	return mode == "host"
 }
 
 // endpoints returns the endpoints that the labels define.
-func (k *inspected) endpoints(specs []spec, own hostAddress) ([]Endpoint, error) {
+func (k *knownContainer) endpoints(specs []serviceSpec, host hostAddress) ([]Endpoint, error) {
 	var out []Endpoint
 	for _, s := range specs {
-		o, err := k.endpoint(s, own)
+		e, err := k.endpoint(s, host)
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(out, func(p Endpoint) bool { return p.Service == o.Service && p.Addr == o.Addr }) {
-			return nil, fmt.Errorf("label %s: service %s at %s is defined twice: remove one definition", s.label("service"), o.Service, o.Addr)
+		if slices.ContainsFunc(out, func(p Endpoint) bool { return p.Service == e.Service && p.Addr == e.Addr }) {
+			return nil, fmt.Errorf("label %s: service %s at %s is defined twice: remove one definition", s.label("service"), e.Service, e.Addr)
 		}
-		out = append(out, o)
+		out = append(out, e)
 	}
 	return out, nil
 }
 
-func (k *inspected) endpoint(s spec, own hostAddress) (Endpoint, error) {
-	server, err := k.details.server(s)
+func (k *knownContainer) endpoint(s serviceSpec, host hostAddress) (Endpoint, error) {
+	server, err := k.details.findServer(s)
 	if err != nil {
 		return Endpoint{}, err
 	}
-	at, err := k.reach(server, s.network, own)
+	serverLocation, err := k.locate(server, s.network, host)
 	if err != nil {
 		return Endpoint{}, fmt.Errorf("%s: %w", s.label("service"), err)
 	}
-	o := Endpoint{
-		Service: s.service, Addr: at.addr, Name: s.name, Weight: s.weight, SendProxy: cmp.Or(s.sendProxy, server.sendProxy), Tags: s.tags, Check: s.check, Note: at.note,
+	e := Endpoint{
+		Service: s.service, Addr: serverLocation.addr, Name: s.name, Weight: s.weight, SendProxy: cmp.Or(s.sendProxy, server.sendProxy),
+		Tags: s.tags, Check: s.check, Note: serverLocation.note,
 	}
-	o.Check.Type = cmp.Or(o.Check.Type, server.check)
+	e.Check.Type = cmp.Or(e.Check.Type, server.checkType)
 	port := s.checkPort
-	if port == 0 && o.Check.Type == "emqx" {
-		port = k.details.dashboard()
+	if port == 0 && e.Check.Type == "emqx" {
+		port = k.details.apiPort()
 	}
-	if port != 0 && o.Check.Type != "none" {
-		there, err := k.reach(server.at(port), s.network, own)
+	if port != 0 && e.Check.Type != "none" {
+		checkLocation, err := k.locate(server.otherPort(port), s.network, host)
 		if err != nil {
 			return Endpoint{}, fmt.Errorf("%s: %w", s.label("check"), err)
 		}
-		o.Check.Addr = there.addr
+		e.Check.Addr = checkLocation.addr
 	}
-	return o, nil
+	return e, nil
 }
 
-// summary contains what must change for the container to be logged again.
-func (c Container) summary() string {
+// logKey returns a summary of the container. The container is logged again whenever the summary changes.
+func (c Container) logKey() string {
 	var b strings.Builder
 	state := c.Reason
 	if c.Impairment != "" && !c.Wrong { // The reason quotes the HEALTHCHECK, whose output may differ each time.
 		state = string(c.Impairment)
 	}
 	b.WriteString(c.Run + "|" + state)
-	for _, o := range c.Endpoints {
-		b.WriteString("|" + o.Service + " " + o.Addr)
+	for _, e := range c.Endpoints {
+		b.WriteString("|" + e.Service + " " + e.Addr)
 	}
 	return b.String()
 }
 
-// clean makes a short line of text that comes from others.
-func clean(s string) string {
+// sanitize turns untrusted text into one short, printable line.
+func sanitize(s string) string {
 	s = strings.Join(strings.FieldsFunc(strings.ToValidUTF8(s, "?"), func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }), " ")
 	if r := []rune(s); len(r) > 160 {
 		s = string(r[:160]) + "…"
@@ -304,7 +309,7 @@ func clean(s string) string {
 func parsePort(text string) (int, error) {
 	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 16)
 	if err != nil || n == 0 {
-		return 0, fmt.Errorf("%q is not a port from 1 to 65535", clean(text))
+		return 0, fmt.Errorf("%q is not a port from 1 to 65535", sanitize(text))
 	}
 	return int(n), nil
 }

@@ -12,58 +12,61 @@ import (
 	"github.com/mqedge/mqedge/internal/emqxenv"
 )
 
-// server is a server process in a container.
+// server is a listening port inside a container.
 type server struct {
-	port      int
-	ip        netip.Addr // the address that it listens on; not valid means all
-	from      string     // the variable that configures it
-	sendProxy string     // as in Endpoint
-	check     string     // the suitable type of check
+	port         int
+	ip           netip.Addr // The bind address. Zero means all addresses.
+	bindVariable string     // The environment variable that sets the address, or "".
+	sendProxy    string     // See [Endpoint].SendProxy.
+	checkType    string     // The default type of health check.
 }
 
-// at returns another port of the same container.
-func (s server) at(port int) server { return server{port: port} }
+// otherPort returns a server for another port of the same container. None of s's settings apply to that port.
+func (s server) otherPort(port int) server { return server{port: port} }
 
 const (
-	defaultListener  = 1883
-	defaultDashboard = 18083
+	defaultMQTTPort      = 1883
+	defaultDashboardPort = 18083
 )
 
-// server returns the server of a service, by its labels and, for EMQX, by its environment.
-func (d details) server(s spec) (server, error) {
+// findServer returns the server for a service that the labels define. If no label gives the port, it uses EMQX's default TCP listener, or
+// else the only other enabled one.
+func (d details) findServer(s serviceSpec) (server, error) {
 	if !d.isEMQX() {
 		if s.port == 0 {
 			return server{}, fmt.Errorf("label %s is missing: set it to the port that the server in the container listens on; mqedge detects the port only for EMQX", s.label("port"))
 		}
-		return server{port: s.port, check: "tcp"}, nil
+		return server{port: s.port, checkType: "tcp"}, nil
 	}
-	all := d.listeners()
+	listeners := d.listeners()
 	if s.port != 0 {
-		for _, l := range all {
+		for _, l := range listeners {
 			if l.port == s.port && l.err == nil {
 				return l.server, nil
 			}
 		}
-		return server{port: s.port, check: "tcp"}, nil // it may use another protocol
+		return server{port: s.port, checkType: "tcp"}, nil // The port may not speak plain MQTT.
 	}
 	var others []listener
-	var unread error // a variable that may configure the default listener
-	for _, l := range all {
+	var sectionErr error
+	for _, l := range listeners {
+		// An unparsed section may change the default listener's port, unless a variable sets that port. Such sections are listed first.
+		portIsCertain := l.bindVariable != "" || sectionErr == nil
 		switch {
-		case l.main && !l.off && (l.from != "" || unread == nil):
+		case l.isDefault && !l.disabled && portIsCertain:
 			if l.err != nil {
 				return server{}, fmt.Errorf("%w: set the label %s to the port", l.err, s.label("port"))
 			}
 			return l.server, nil
-		case l.whole:
-			unread = l.err
-		case !l.off && l.err == nil:
+		case l.isUnparsedSection:
+			sectionErr = l.err
+		case !l.disabled && l.err == nil:
 			others = append(others, l)
 		}
 	}
 	switch {
-	case unread != nil:
-		return server{}, fmt.Errorf("%w: set the label %s to the port", unread, s.label("port"))
+	case sectionErr != nil:
+		return server{}, fmt.Errorf("%w: set the label %s to the port", sectionErr, s.label("port"))
 	case len(others) == 1:
 		return others[0].server, nil
 	}
@@ -72,7 +75,7 @@ func (d details) server(s spec) (server, error) {
 
 var emqxImages = []string{"emqx", "emqx-ee", "emqx-enterprise", "emqx-edge"}
 
-// isEMQX checks the name of the image, where its program is, and the variables for listeners.
+// isEMQX guesses whether the container runs EMQX, from its image name, working directory, command and environment.
 func (d details) isEMQX() bool {
 	name, _ := imageName(d.Config.Image)
 	if slices.Contains(emqxImages, name) || d.Config.WorkingDir == "/opt/emqx" {
@@ -95,8 +98,8 @@ func imageName(image string) (name, tag string) {
 
 func (d details) environment() emqxenv.Env { return emqxenv.Parse(d.Config.Env) }
 
-// isOld reports whether it is EMQX 4, whose variables have other names. It uses the tag of the image, or else the variables.
-func (d details) isOld(env emqxenv.Env) bool {
+// isEMQX4 reports whether the container runs EMQX 4 or 3, whose variables have other names. It uses the image tag, or else the variables.
+func (d details) isEMQX4(env emqxenv.Env) bool {
 	name, tag := imageName(d.Config.Image)
 	tag = strings.TrimPrefix(tag, "v")
 	if slices.Contains(emqxImages, name) && tag != "" && tag[0] >= '0' && tag[0] <= '9' {
@@ -112,68 +115,69 @@ func (d details) isOld(env emqxenv.Env) bool {
 	return old
 }
 
-// listener is a TCP listener of EMQX.
+// listener is a TCP listener of EMQX, or a placeholder for listeners that mqedge cannot read.
 type listener struct {
 	server
-	main  bool // it exists unless it was turned off
-	off   bool
-	whole bool  // not a listener, but a variable that configures several
-	err   error // the port cannot be determined
+	isDefault         bool // EMQX creates this listener even if nothing configures it.
+	disabled          bool
+	isUnparsedSection bool  // The placeholder for a variable, such as EMQX_LISTENERS, that sets a whole configuration section.
+	err               error // Why the port is unknown, or nil.
 }
 
-// listeners returns the default listener and those that the environment configures.
+// listeners returns the default listener and those that the environment configures. Placeholders come first.
 func (d details) listeners() []listener {
 	env := d.environment()
-	if d.isOld(env) {
-		return oldListeners(env)
+	if d.isEMQX4(env) {
+		return emqx4Listeners(env)
 	}
 	var out []listener
-	for _, whole := range []string{"EMQX_LISTENERS", "EMQX_LISTENERS__TCP"} {
-		if env[whole] != "" {
-			out = append(out, listener{whole: true, err: fmt.Errorf("%s sets a whole configuration section, which mqedge does not parse", whole)})
+	for _, section := range []string{"EMQX_LISTENERS", "EMQX_LISTENERS__TCP"} {
+		if env[section] != "" {
+			err := fmt.Errorf("%s sets a whole configuration section, which mqedge does not parse", section)
+			out = append(out, listener{isUnparsedSection: true, err: err})
 		}
 	}
-	for _, name := range env.ListenerNames("EMQX_LISTENERS__TCP") { // variables for several listeners come first
+	for _, name := range env.ListenerNames("EMQX_LISTENERS__TCP") {
 		defaultPort := 0
 		if name == "DEFAULT" {
-			defaultPort = defaultListener
+			defaultPort = defaultMQTTPort
 		}
 		out = append(out, newListener(env.Listener("EMQX_LISTENERS__TCP__"+name, defaultPort), name == "DEFAULT"))
 	}
 	return out
 }
 
-func newListener(from emqxenv.Listener, main bool) listener {
-	l := listener{main: main, off: from.Off}
-	l.server = server{port: from.Port, ip: from.IP, from: from.From, sendProxy: from.ProxyProtocol, check: "mqtt"}
-	if from.Port == 0 {
-		bind := clean(from.Bind)
-		l.err = fmt.Errorf("cannot parse %s=%s: %q is not a port from 1 to 65535", from.From, bind, bind[strings.LastIndexByte(bind, ':')+1:])
+func newListener(parsed emqxenv.Listener, isDefault bool) listener {
+	l := listener{isDefault: isDefault, disabled: parsed.Off}
+	l.server = server{port: parsed.Port, ip: parsed.IP, bindVariable: parsed.From, sendProxy: parsed.ProxyProtocol, checkType: "mqtt"}
+	if parsed.Port == 0 {
+		bind := sanitize(parsed.Bind)
+		l.err = fmt.Errorf("cannot parse %s=%s: %q is not a port from 1 to 65535", parsed.From, bind, bind[strings.LastIndexByte(bind, ':')+1:])
 	}
 	return l
 }
 
-// oldListeners returns the listeners of EMQX 4: external on port 1883, and others by name.
-func oldListeners(env emqxenv.Env) []listener {
-	const of = "EMQX_LISTENER__TCP__"
+// emqx4Listeners returns the listeners of EMQX 4: external on port 1883, and others by name.
+func emqx4Listeners(env emqxenv.Env) []listener {
+	const tcpPrefix = "EMQX_LISTENER__TCP__"
 	names := map[string]bool{"EXTERNAL": true}
 	for name := range env {
-		if rest, ok := strings.CutPrefix(name, of); ok && !strings.Contains(rest, "__") && rest != "INTERNAL" {
+		if rest, ok := strings.CutPrefix(name, tcpPrefix); ok && !strings.Contains(rest, "__") && rest != "INTERNAL" {
 			names[rest] = true
 		}
 	}
 	var out []listener
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		out = append(out, newListener(env.ListenerV4(of+name, strconv.Itoa(defaultListener)), name == "EXTERNAL"))
+		out = append(out, newListener(env.ListenerV4(tcpPrefix+name, strconv.Itoa(defaultMQTTPort)), name == "EXTERNAL"))
 	}
 	return out
 }
 
-// dashboard returns the port of EMQX's HTTP API.
-func (d details) dashboard() int {
+// apiPort returns the port of EMQX's HTTP API.
+func (d details) apiPort() int {
 	env := d.environment()
-	if d.isOld(env) {
+	if d.isEMQX4(env) {
 		return cmp.Or(env.ListenerV4("EMQX_MANAGEMENT__LISTENER__HTTP", "").Port, 8081)
 	}
-	return cmp.Or(env.Listener("EMQX_DASHBOARD__LISTENERS__HTTP", 0).Port, defaultDashboard)
+	return cmp.Or(env.Listener("EMQX_DASHBOARD__LISTENERS__HTTP", 0).Port, defaultDashboardPort)
 }

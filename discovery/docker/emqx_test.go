@@ -55,7 +55,7 @@ func TestThePortOfEMQXIsThatOfItsEnvironment(t *testing.T) {
 		"a hook server whose image is named so": {emqx("emqx-exhook-server:0.0.1"), 0, "", "", "label mqedge.port is missing"},
 		"another program":                       {emqx("nginx", "EMQX_HOST=10.0.0.5"), 0, "", "", "label mqedge.port is missing"},
 	} {
-		s, err := c.d.server(spec{service: "emqx"})
+		s, err := c.d.findServer(serviceSpec{service: "emqx"})
 		if c.err != "" {
 			if err == nil || !strings.Contains(err.Error(), c.err) {
 				t.Errorf("%s: %+v, %v, want %s", name, s, err, c.err)
@@ -66,23 +66,23 @@ func TestThePortOfEMQXIsThatOfItsEnvironment(t *testing.T) {
 		if s.ip.IsValid() {
 			ip = s.ip.String()
 		}
-		if err != nil || s.port != c.port || s.sendProxy != c.proxy || ip != c.ip || s.check != "mqtt" {
+		if err != nil || s.port != c.port || s.sendProxy != c.proxy || ip != c.ip || s.checkType != "mqtt" {
 			t.Errorf("%s: %+v, %v, want %d %q %q", name, s, err, c.port, c.proxy, c.ip)
 		}
 	}
 	built := emqx("our/broker")
 	built.Config.Cmd = []string{"/opt/emqx/bin/emqx", "foreground"}
-	if s, err := built.server(spec{}); err != nil || s.port != 1883 {
+	if s, err := built.findServer(serviceSpec{}); err != nil || s.port != 1883 {
 		t.Errorf("an image built on EMQX's: %+v, %v", s, err)
 	}
 }
 
 func TestALabelOfThePortWinsAndSaysWhichListenerItIs(t *testing.T) {
 	d := emqx("emqx/emqx:5.8.9", "EMQX_LISTENERS__TCP__DEFAULT__BIND=2883", "EMQX_LISTENERS__TCP__LAN__BIND=10.0.0.5:2884", "EMQX_LISTENERS__TCP__LAN__PROXY_PROTOCOL=true")
-	if s, err := d.server(spec{port: 2884}); err != nil || s.port != 2884 || s.sendProxy != "on" || s.ip.String() != "10.0.0.5" || s.check != "mqtt" {
+	if s, err := d.findServer(serviceSpec{port: 2884}); err != nil || s.port != 2884 || s.sendProxy != "on" || s.ip.String() != "10.0.0.5" || s.checkType != "mqtt" {
 		t.Errorf("%+v, %v", s, err)
 	}
-	if s, err := d.server(spec{port: 8083}); err != nil || s.port != 8083 || s.sendProxy != "" || s.check != "tcp" {
+	if s, err := d.findServer(serviceSpec{port: 8083}); err != nil || s.port != 8083 || s.sendProxy != "" || s.checkType != "tcp" {
 		t.Errorf("a port that is perhaps of WebSocket: %+v, %v", s, err)
 	}
 }
@@ -95,7 +95,7 @@ func TestTheDashboardIsWhereTheEnvironmentPutsIt(t *testing.T) {
 		8081:  emqx("emqx:4.4.1"),
 		8181:  emqx("emqx:4.4.1", "EMQX_MANAGEMENT__LISTENER__HTTP=8181"),
 	} {
-		if got := d.dashboard(); got != want {
+		if got := d.apiPort(); got != want {
 			t.Errorf("%v: %d, want %d", d.Config.Env, got, want)
 		}
 	}
@@ -108,11 +108,11 @@ func FuzzEMQXEnvironment(f *testing.F) {
 	f.Add("a@b:c/d@", "EMQX_DASHBOARD__LISTENERS__HTTP__BIND", ":::1")
 	testfuzz.Fuzz(f, func(t *testing.T, image, name, value string) {
 		d := emqx(image, name+"="+value)
-		s, err := d.server(spec{service: "a"})
+		s, err := d.findServer(serviceSpec{service: "a"})
 		if err == nil && (s.port < 1 || s.port > 65535 || s.ip.IsValid() && s.ip.IsUnspecified()) {
 			t.Errorf("%+v", s)
 		}
-		if p := d.dashboard(); p < 1 || p > 65535 {
+		if p := d.apiPort(); p < 1 || p > 65535 {
 			t.Errorf("dashboard at %d", p)
 		}
 	})

@@ -17,7 +17,7 @@ func TestAContainerTellsAsMuchOfItsNodeNameAsIsKnown(t *testing.T) {
 		"unexpanded value": {"emqx", "EMQX_NODE_NAME=a@${IP}", "", ""},
 		"too long":         {"emqx", "EMQX_HOST=" + strings.Repeat("h", 300), "", ""},
 	} {
-		k := inspected{details: emqx(test.image, strings.Fields(test.env)...)}
+		k := knownContainer{details: emqx(test.image, strings.Fields(test.env)...)}
 		k.details.Config.Hostname = "0123abcd"
 		k.details.NetworkSettings.Networks = make(map[string]attachment)
 		for address := range strings.FieldsSeq(test.addresses) {

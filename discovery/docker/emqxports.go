@@ -13,7 +13,7 @@ import (
 func (d details) emqxPorts() []Port {
 	env := d.environment()
 	ports := portsOf5(env)
-	if d.isOld(env) {
+	if d.isEMQX4(env) {
 		ports = portsOf4(env)
 	}
 	return append(ports, d.clusterPorts(env)...)
@@ -34,7 +34,7 @@ func portsOf5(env emqxenv.Env) []Port {
 	for _, kind := range []struct {
 		section string
 		port    int
-	}{{"TCP", defaultListener}, {"SSL", 8883}, {"WS", 8083}, {"WSS", 8084}} {
+	}{{"TCP", defaultMQTTPort}, {"SSL", 8883}, {"WS", 8083}, {"WSS", 8084}} {
 		section := "EMQX_LISTENERS__" + kind.section
 		if env["EMQX_LISTENERS"] != "" || env[section] != "" {
 			continue // a value for several listeners, which is not parsed here
@@ -47,7 +47,7 @@ func portsOf5(env emqxenv.Env) []Port {
 			add(section+"__"+name, defaultPort)
 		}
 	}
-	add("EMQX_DASHBOARD__LISTENERS__HTTP", defaultDashboard)
+	add("EMQX_DASHBOARD__LISTENERS__HTTP", defaultDashboardPort)
 	return out
 }
 
@@ -82,7 +82,7 @@ func portsOf4(env emqxenv.Env) []Port {
 // clusterPorts returns the two ports at which other nodes connect.
 func (d details) clusterPorts(env emqxenv.Env) []Port {
 	const name, discovery = emqxenv.NodeNameVariable, emqxenv.RPCDiscoveryVariable
-	everywhere, number := netip.Addr{}, emqxenv.NodeNumber(d.node())
+	everywhere, number := netip.Addr{}, emqxenv.NodeNumber(d.nodeName())
 	cluster := portAt(everywhere, emqxenv.ClusterPort+number, name)
 	cluster.Default = env[name] == "" && env["EMQX_NODE__NAME"] == "" && env["EMQX_NAME"] == ""
 	if env.RPCDiscovery() == "stateless" {

@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	answerTimeout  = 10 * time.Second
-	inspectTimeout = 5 * time.Second // shorter, since the Engine may be busy with that container
-	maxList        = 64 << 20
-	maxDetails     = 8 << 20
-	maxEvent       = 1 << 20
-	maxError       = 4 << 10
-	maxContainers  = 1024
+	responseTimeout = 10 * time.Second
+	inspectTimeout  = 5 * time.Second // Shorter, since the Engine may be busy with that container.
+	maxListSize     = 64 << 20
+	maxDetailsSize  = 8 << 20
+	maxEventSize    = 1 << 20
+	maxErrorSize    = 4 << 10
+	maxContainers   = 1024
 )
 
 var (
@@ -32,13 +32,13 @@ var (
 	errStreamEnded = errors.New("the Docker Engine closed the event stream")
 )
 
-// answerError is an error of one answer, while the Engine itself works.
-type answerError struct{ error }
+// oneRequestError marks a failure that affects only one request, such as status 500. Other requests may still succeed.
+type oneRequestError struct{ error }
 
-func (e answerError) Unwrap() error { return e.error }
+func (e oneRequestError) Unwrap() error { return e.error }
 
-func isAnswer(err error) bool {
-	_, is := errors.AsType[answerError](err)
+func affectsOneRequest(err error) bool {
+	_, is := errors.AsType[oneRequestError](err)
 	return is
 }
 
@@ -47,7 +47,7 @@ type engine struct {
 	network string
 	address string
 	http    *http.Client
-	version string // of the API, as in a path; "" is the Engine's default
+	version string // The API version for request paths. Empty means the Engine's default.
 	podman  bool
 }
 
@@ -72,9 +72,9 @@ func newEngine(socket string) (*engine, error) {
 	e.http = &http.Client{
 		Transport: &http.Transport{ // ignores proxies in the environment
 			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-				return resolve.Dialer{Timeout: answerTimeout}.DialContext(ctx, e.network, e.address)
+				return resolve.Dialer{Timeout: responseTimeout}.DialContext(ctx, e.network, e.address)
 			},
-			ResponseHeaderTimeout: answerTimeout,
+			ResponseHeaderTimeout: responseTimeout,
 			MaxIdleConnsPerHost:   maxInspections,
 			IdleConnTimeout:       time.Minute,
 		},
@@ -88,17 +88,17 @@ func (e *engine) close() { e.http.CloseIdleConnections() }
 // negotiate gets the version of the API. Newer Engines refuse old versions, and all versions have the requests that are used here.
 func (e *engine) negotiate(ctx context.Context) error {
 	e.version, e.podman = "", false
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	r, err := e.get(ctx, "/_ping", nil)
-	if isAnswer(err) {
-		return nil
+	if affectsOneRequest(err) {
+		return nil // The Engine is reachable, so use its default version.
 	}
 	if err != nil {
 		return err
 	}
 	defer r.Body.Close()
-	io.Copy(io.Discard, io.LimitReader(r.Body, maxError))
+	io.Copy(io.Discard, io.LimitReader(r.Body, maxErrorSize))
 	if v := r.Header.Get("Api-Version"); isVersion(v) {
 		e.version = v
 	}
@@ -110,28 +110,28 @@ func isVersion(v string) bool {
 	return v != "" && len(v) < 16 && strings.Trim(v, "0123456789.") == ""
 }
 
-func (e *engine) list(ctx context.Context) ([]listed, error) {
-	var out []listed
-	return out, e.decode(ctx, "/containers/json", url.Values{"all": {"1"}}, maxList, &out)
+func (e *engine) list(ctx context.Context) ([]listEntry, error) {
+	var out []listEntry
+	return out, e.decode(ctx, "/containers/json", url.Values{"all": {"1"}}, maxListSize, &out)
 }
 
 func (e *engine) inspect(ctx context.Context, id string) (details, error) {
 	var d details
 	limited, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
-	err := e.decode(limited, "/containers/"+url.PathEscape(id)+"/json", nil, maxDetails, &d)
+	err := e.decode(limited, "/containers/"+url.PathEscape(id)+"/json", nil, maxDetailsSize, &d)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		err = answerError{fmt.Errorf("cannot inspect the container: the Docker Engine did not respond within %v", inspectTimeout)}
+		err = oneRequestError{fmt.Errorf("cannot inspect the container: the Docker Engine did not respond within %v", inspectTimeout)}
 	}
 	if err == nil && d.ID == "" {
-		err = answerError{errors.New("the Docker Engine's response has no Id field")}
+		err = oneRequestError{errors.New("the Docker Engine's response has no Id field")}
 	}
 	return d, err
 }
 
 // decode requests JSON of at most limit bytes.
 func (e *engine) decode(ctx context.Context, path string, q url.Values, limit int64, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	r, err := e.get(ctx, path, q)
 	if err != nil {
@@ -143,10 +143,10 @@ func (e *engine) decode(ctx context.Context, path string, q url.Values, limit in
 	case err != nil:
 		return fmt.Errorf("GET %s: %w", path, err)
 	case int64(len(body)) > limit:
-		return answerError{fmt.Errorf("GET %s: the response exceeds the maximum of %d MiB", path, limit>>20)}
+		return oneRequestError{fmt.Errorf("GET %s: the response exceeds the maximum of %d MiB", path, limit>>20)}
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return answerError{fmt.Errorf("GET %s: the response is not a valid Docker Engine response: %w", path, err)}
+		return oneRequestError{fmt.Errorf("GET %s: the response is not a valid Docker Engine response: %w", path, err)}
 	}
 	return nil
 }
@@ -162,33 +162,33 @@ func (e *engine) get(ctx context.Context, path string, q url.Values) (*http.Resp
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://docker"+full, nil)
 	if err != nil {
-		return nil, answerError{err}
+		return nil, oneRequestError{err}
 	}
 	r.Header.Set("User-Agent", "mqedge")
-	answer, err := e.http.Do(r)
+	response, err := e.http.Do(r)
 	if err != nil {
 		return nil, e.explain(err)
 	}
-	if answer.StatusCode == http.StatusOK {
-		return answer, nil
+	if response.StatusCode == http.StatusOK {
+		return response, nil
 	}
-	defer answer.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxError))
-	return nil, statusError(answer.StatusCode, path, text)
+	defer response.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorSize))
+	return nil, statusError(response.StatusCode, path, text)
 }
 
 func statusError(status int, path string, body []byte) error {
-	var said struct {
+	var parsed struct {
 		Message string `json:"message"`
 	}
-	json.Unmarshal(body, &said) // it may not be JSON
+	json.Unmarshal(body, &parsed) // it may not be JSON
 	switch {
 	case status == http.StatusNotFound && strings.HasPrefix(path, "/containers/") && path != "/containers/json":
 		return errNotFound
 	case status == http.StatusForbidden || status == http.StatusUnauthorized:
 		return fmt.Errorf("GET %s is not allowed (%d): configure the socket proxy to allow GET requests for /_ping, /containers and /events", path, status)
 	}
-	return answerError{fmt.Errorf("GET %s: %d %s", path, status, clean(said.Message))}
+	return oneRequestError{fmt.Errorf("GET %s: %d %s", path, status, sanitize(parsed.Message))}
 }
 
 // explain adds a remedy to the error for an Engine that cannot be reached.

@@ -28,27 +28,27 @@ type event struct {
 
 // change combines the events of a container since it was last inspected.
 type change struct {
-	labelled   bool       // it has labels of mqedge
-	ended      string     // why it does not run; "" if unknown
+	labelled   bool       // The container has mqedge.* labels.
+	ended      string     // Why it does not run; "" if unknown.
 	impairment Impairment // "" if unknown
-	signal     string     // that it received
+	signal     string     // The latest signal that it received, or "".
 }
 
-// pending collects changes. The reader never blocks, since an Engine drops events that are not read.
-type pending struct {
+// pendingChanges collects changes, so that reading the event stream never blocks. An Engine drops events that are not read.
+type pendingChanges struct {
 	wake chan struct{}
 
 	mu       sync.Mutex
 	changes  map[string]change
-	overflow bool
+	overflow bool // Changes were dropped, so all containers must be inspected.
 }
 
-func newPending() *pending {
-	return &pending{wake: make(chan struct{}, 1), changes: make(map[string]change)}
+func newPending() *pendingChanges {
+	return &pendingChanges{wake: make(chan struct{}, 1), changes: make(map[string]change)}
 }
 
 // takeAll returns the changes and removes them.
-func (p *pending) takeAll() (changes map[string]change, overflow bool) {
+func (p *pendingChanges) takeAll() (changes map[string]change, overflow bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	changes, overflow = p.changes, p.overflow
@@ -57,7 +57,7 @@ func (p *pending) takeAll() (changes map[string]change, overflow bool) {
 }
 
 // add records an event if it is relevant.
-func (p *pending) add(ev event) {
+func (p *pendingChanges) add(ev event) {
 	id, next, matters := ev.change()
 	if !matters {
 		return
@@ -81,7 +81,7 @@ func (p *pending) add(ev event) {
 // isStart reports whether the container starts, which makes earlier events irrelevant.
 func (ev event) isStart() bool { return ev.Type == "container" && ev.Action == "start" }
 
-// change returns the meaning of the event, and the container. The names are those of Docker, and of Podman where they differ.
+// change returns the id of the event's container, and what has changed. It accepts both Docker's and Podman's action names.
 func (ev event) change() (id string, c change, matters bool) {
 	if ev.Type == "network" {
 		return ev.Actor.Attributes["container"], c, ev.Actor.Attributes["container"] != "" && (ev.Action == "connect" || ev.Action == "disconnect")
@@ -126,9 +126,9 @@ func (e *engine) events(ctx context.Context) (*stream, error) {
 func (s *stream) close() { s.body.Close() }
 
 // read passes events to p until the stream ends.
-func (s *stream) read(p *pending) error {
+func (s *stream) read(p *pendingChanges) error {
 	lines := bufio.NewScanner(s.body)
-	lines.Buffer(make([]byte, 0, 16<<10), maxEvent)
+	lines.Buffer(make([]byte, 0, 16<<10), maxEventSize)
 	for lines.Scan() {
 		var ev event
 		if len(strings.TrimSpace(lines.Text())) == 0 {

@@ -18,7 +18,7 @@ func FuzzInspection(f *testing.F) {
 	f.Add(must.Value(json.Marshal(d))(f))
 	f.Add([]byte(`{"Id":"a","State":{"Running":true,"Health":{"Status":"unhealthy","Log":[{"Output":"no\n"}]}}}`))
 	f.Add([]byte(`{"message":"no\u001b[2J"}`))
-	own := hostAddress{own: netip.MustParseAddr("10.0.0.5")}
+	own := hostAddress{ownIP: netip.MustParseAddr("10.0.0.5")}
 	testfuzz.Fuzz(f, func(t *testing.T, response []byte) {
 		if text := statusError(http.StatusInternalServerError, "/events", response).Error(); strings.ContainsAny(text, "\n\x1b") {
 			t.Errorf("the error is %q", text)
@@ -27,10 +27,10 @@ func FuzzInspection(f *testing.F) {
 		if json.Unmarshal(response, &d) != nil || d.ID == "" {
 			return
 		}
-		if why := d.ended(); !d.runs() && why == "" {
+		if why := d.endReason(); !d.isRunning() && why == "" {
 			t.Error("a container that does not run is available")
 		}
-		c := (&inspected{details: d}).container(d.ID, own)
+		c := (&knownContainer{details: d}).container(d.ID, own)
 		if strings.ContainsAny(c.Name+c.Reason, "\n\x1b") {
 			t.Errorf("the name is %q, and the reason %q", c.Name, c.Reason)
 		}

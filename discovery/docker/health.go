@@ -8,7 +8,8 @@ import (
 // Impairment is a bad state of a container that runs, or "". Its values are sent to other members.
 type Impairment string
 
-// Docker also calls a container "starting" that has served for weeks: from a restart of the Engine until its next HEALTHCHECK.
+// Starting does not prove that a container is booting. After a restart of the Docker Engine, even one that has served for weeks is
+// "starting" until its next HEALTHCHECK. [Phase] tells the two cases apart.
 const (
 	Starting  Impairment = "starting"
 	Unhealthy Impairment = "unhealthy"
@@ -16,17 +17,18 @@ const (
 )
 
 // Phase says whether a container has been healthy since it was started. Until then it must get no clients, because a booting EMQX can accept
-// any password. Its values are passed to the next process. Older versions pass none.
+// any password. Do not change the values, because an upgrade passes them to the next process. From older versions, the phase is "".
 type Phase string
 
 // A container without a HEALTHCHECK is Booted as soon as it runs.
 const (
 	Booting   Phase = "booting"   // It has not been healthy, and has no endpoints.
-	Uncertain Phase = "uncertain" // It may have been healthy before the agent started, so it may have clients.
+	Uncertain Phase = "uncertain" // It was found unhealthy or paused, but may have been healthy earlier and have clients.
 	Booted    Phase = "booted"
 )
 
-// maxBootTime is the age at which a container is assumed to have booted, if no agent has watched it. Its start period is added.
+// maxBootTime is the age at which a container is assumed to have booted if no agent has watched its start. The start period of its
+// HEALTHCHECK is added.
 const maxBootTime = 5 * time.Minute
 
 // healthcheck is the state of a container's HEALTHCHECK. It is empty if there is none.
@@ -76,21 +78,21 @@ func (h healthcheck) latestOutput() string {
 	if len(h.Log) == 0 {
 		return ""
 	}
-	return clean(h.Log[len(h.Log)-1].Output)
+	return sanitize(h.Log[len(h.Log)-1].Output)
 }
 
 // phase returns the phase of an inspected container. known is its earlier phase in this run, or "" if no agent has watched it.
 func (d details) phase(known Phase, now time.Time) Phase {
 	switch {
-	case !d.runs():
+	case !d.isRunning():
 		return Booting
-	case d.State.Health.impairment() == "", d.loggedSuccess():
+	case d.State.Health.impairment() == "", d.loggedSuccess(): // It is or was healthy, or has no HEALTHCHECK.
 		return Booted
-	case known == Booting, known == Booted:
+	case known == Booting, known == Booted: // An agent has established the phase, so no guess from the container's age is needed.
 		return known
-	case d.hadTimeToBoot(now):
+	case d.hadTimeToBoot(now): // From here on, known is "" or Uncertain.
 		return Booted
-	case known == "" && d.impairment() == Starting:
+	case known == "" && d.impairment() == Starting: // It has only recently started.
 		return Booting
 	}
 	return Uncertain
@@ -120,14 +122,14 @@ func (a *Agent) knownPhase(id string, d details) Phase {
 	switch {
 	case firstInspection && slices.Contains(a.foundAtStart, id):
 		return ""
-	case firstInspection, before.ended != "", before.details.State.StartedAt != d.State.StartedAt:
+	case firstInspection, before.endReason != "", before.details.State.StartedAt != d.State.StartedAt:
 		return Booting
 	}
 	return before.phase
 }
 
-// handedPhase returns the phase of a container from the previous agent. In older versions, only a healthy container has endpoints.
-func (c Container) handedPhase() Phase {
+// inheritedPhase returns the phase of a container from the previous agent. In older versions, only a healthy container has endpoints.
+func (c Container) inheritedPhase() Phase {
 	if c.Phase == "" && len(c.Endpoints) > 0 {
 		return Booted
 	}

@@ -20,28 +20,28 @@ const (
 	maxTag     = 128
 	maxValue   = 256
 
-	maxName = 64 // of an endpoint, as in the configuration
+	maxName = 64 // For endpoint names, as in the configuration.
 
 	maxServices = 64 // for one container
 	remedyName  = "set it to the service name that the edges use in upstreams.NAME.gossip"
 )
 
-// spec is a service as defined by the labels of a container.
-type spec struct {
+// serviceSpec is a service as defined by the labels of a container.
+type serviceSpec struct {
 	index     string // "" or "0.", "1.", …
 	service   string
 	name      string
-	port      int // of the container; 0 if not set
+	port      int // The port inside the container; 0 if not set.
 	weight    int
 	sendProxy string
 	network   string
 	tags      map[string]string
 	check     Check
-	checkPort int // of the container; 0 = the port of the service
+	checkPort int // The health check's port inside the container; 0 if not set.
 }
 
 // label returns the full name of a label.
-func (s spec) label(key string) string { return prefix + s.index + key }
+func (s serviceSpec) label(key string) string { return prefix + s.index + key }
 
 // labelled reports whether a container has labels of mqedge.
 func labelled(labels map[string]string) bool {
@@ -54,44 +54,44 @@ func labelled(labels map[string]string) bool {
 }
 
 // setters parse the labels of a service, by name.
-var setters = map[string]func(*spec, string) error{
-	"service": func(s *spec, v string) error {
+var setters = map[string]func(*serviceSpec, string) error{
+	"service": func(s *serviceSpec, v string) error {
 		s.service = v
 		return printable(v, maxService)
 	},
-	"name": func(s *spec, v string) error {
+	"name": func(s *serviceSpec, v string) error {
 		s.name = v
 		return printable(v, maxName)
 	},
-	"port": func(s *spec, v string) (err error) {
+	"port": func(s *serviceSpec, v string) (err error) {
 		s.port, err = parsePort(v)
 		return err
 	},
-	"weight": func(s *spec, v string) error {
+	"weight": func(s *serviceSpec, v string) error {
 		n, err := strconv.ParseUint(v, 10, 16)
 		if err != nil || n == 0 {
-			return fmt.Errorf("%q is not a number from 1 to 65535", clean(v))
+			return fmt.Errorf("%q is not a number from 1 to 65535", sanitize(v))
 		}
 		s.weight = int(n)
 		return nil
 	},
-	"send_proxy": func(s *spec, v string) error {
+	"send_proxy": func(s *serviceSpec, v string) error {
 		s.sendProxy = v
 		return oneOf(v, "off", "v1", "v2")
 	},
-	"network": func(s *spec, v string) error {
+	"network": func(s *serviceSpec, v string) error {
 		s.network = v
 		return printable(v, maxService)
 	},
-	"check":          (*spec).setCheck,
-	"check.interval": func(s *spec, v string) error { return setDuration(&s.check.Interval, v) },
-	"check.timeout":  func(s *spec, v string) error { return setDuration(&s.check.Timeout, v) },
-	"check.rise":     func(s *spec, v string) error { return setCount(&s.check.Rise, v) },
-	"check.fall":     func(s *spec, v string) error { return setCount(&s.check.Fall, v) },
+	"check":          (*serviceSpec).setCheck,
+	"check.interval": func(s *serviceSpec, v string) error { return setDuration(&s.check.Interval, v) },
+	"check.timeout":  func(s *serviceSpec, v string) error { return setDuration(&s.check.Timeout, v) },
+	"check.rise":     func(s *serviceSpec, v string) error { return setCount(&s.check.Rise, v) },
+	"check.fall":     func(s *serviceSpec, v string) error { return setCount(&s.check.Fall, v) },
 }
 
 // setCheck parses TYPE, TYPE:PORT and TYPE:PORT/PATH, and for http and emqx also TYPE/PATH.
-func (s *spec) setCheck(text string) error {
+func (s *serviceSpec) setCheck(text string) error {
 	rest, path := text, ""
 	if i := strings.IndexByte(text, '/'); i >= 0 {
 		rest, path = text[:i], text[i:]
@@ -103,11 +103,11 @@ func (s *spec) setCheck(text string) error {
 	s.check.Type, s.check.Path = kind, path
 	switch {
 	case kind == "none" && (hasPort || path != ""):
-		return fmt.Errorf("%q: the check type none takes no port or path: remove them", clean(text))
+		return fmt.Errorf("%q: the check type none takes no port or path: remove them", sanitize(text))
 	case path != "" && kind != "http" && kind != "emqx":
-		return fmt.Errorf("%q: the check type %s takes no path: remove it", clean(text), kind)
+		return fmt.Errorf("%q: the check type %s takes no path: remove it", sanitize(text), kind)
 	case strings.ContainsAny(path, " #") || printable(path+".", 1024) != nil:
-		return fmt.Errorf("%q is not a valid URL path: write a space as %%20 and # as %%23", clean(path))
+		return fmt.Errorf("%q is not a valid URL path: write a space as %%20 and # as %%23", sanitize(path))
 	case !hasPort:
 		return nil
 	}
@@ -119,7 +119,7 @@ func (s *spec) setCheck(text string) error {
 func setDuration(d *time.Duration, text string) error {
 	v, err := time.ParseDuration(text)
 	if err != nil || v < 100*time.Millisecond || v > time.Hour {
-		return fmt.Errorf("%q is not a duration from 100ms to 1h, such as 5s", clean(text))
+		return fmt.Errorf("%q is not a duration from 100ms to 1h, such as 5s", sanitize(text))
 	}
 	*d = v
 	return nil
@@ -128,7 +128,7 @@ func setDuration(d *time.Duration, text string) error {
 func setCount(n *int, text string) error {
 	v, err := strconv.ParseUint(text, 10, 16)
 	if err != nil || v == 0 {
-		return fmt.Errorf("%q is not a number from 1 to 65535", clean(text))
+		return fmt.Errorf("%q is not a number from 1 to 65535", sanitize(text))
 	}
 	*n = int(v)
 	return nil
@@ -138,7 +138,7 @@ func oneOf(v string, words ...string) error {
 	if slices.Contains(words, v) {
 		return nil
 	}
-	return fmt.Errorf("%q is not one of %s", clean(v), strings.Join(words, ", "))
+	return fmt.Errorf("%q is not one of %s", sanitize(v), strings.Join(words, ", "))
 }
 
 // printable returns an error for names that gossip does not accept.
@@ -149,15 +149,15 @@ func printable(v string, limit int) error {
 	case len(v) > limit:
 		return fmt.Errorf("the value has %d bytes, which exceeds the maximum of %d", len(v), limit)
 	case !utf8.ValidString(v) || strings.ContainsFunc(v, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return fmt.Errorf("%q contains unprintable characters", clean(v))
+		return fmt.Errorf("%q contains unprintable characters", sanitize(v))
 	}
 	return nil
 }
 
 // parseLabels returns the services ordered by their numbers, the one without a number first. Unknown labels only cause warnings: an older
 // mqedge must not ignore a container because of a newer label.
-func parseLabels(labels map[string]string) (specs []spec, warnings []string, err error) {
-	byIndex := make(map[string]*spec)
+func parseLabels(labels map[string]string) (specs []serviceSpec, warnings []string, err error) {
+	byIndex := make(map[string]*serviceSpec)
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		rest, ours := strings.CutPrefix(name, prefix)
 		if !ours {
@@ -170,7 +170,8 @@ func parseLabels(labels map[string]string) (specs []spec, warnings []string, err
 		set, known := setters[rest]
 		tag, isTag := strings.CutPrefix(rest, "tags.")
 		if !known && !isTag {
-			warnings = append(warnings, fmt.Sprintf("label %s is unknown and ignored: the known labels are %s and tags.NAME", clean(name), strings.Join(slices.Sorted(maps.Keys(setters)), ", ")))
+			warnings = append(warnings, fmt.Sprintf("label %s is unknown and ignored: the known labels are %s and tags.NAME",
+				sanitize(name), strings.Join(slices.Sorted(maps.Keys(setters)), ", ")))
 			continue
 		}
 		s := byIndex[index]
@@ -178,7 +179,7 @@ func parseLabels(labels map[string]string) (specs []spec, warnings []string, err
 			if len(byIndex) == maxServices {
 				return nil, warnings, fmt.Errorf("the labels %s* define more than the maximum of %d services", prefix, maxServices)
 			}
-			s = &spec{index: index}
+			s = &serviceSpec{index: index}
 			byIndex[index] = s
 		}
 		value := strings.TrimSpace(labels[name])
@@ -188,7 +189,7 @@ func parseLabels(labels map[string]string) (specs []spec, warnings []string, err
 			err = set(s, value)
 		}
 		if err != nil {
-			return nil, warnings, fmt.Errorf("label %s: %w", clean(name), err)
+			return nil, warnings, fmt.Errorf("label %s: %w", sanitize(name), err)
 		}
 	}
 	if len(byIndex) == 0 {
@@ -203,7 +204,7 @@ func parseLabels(labels map[string]string) (specs []spec, warnings []string, err
 		}
 		specs = append(specs, *s)
 	}
-	slices.SortFunc(specs, func(a, b spec) int {
+	slices.SortFunc(specs, func(a, b serviceSpec) int {
 		if len(a.index) != len(b.index) {
 			return len(a.index) - len(b.index)
 		}
@@ -212,11 +213,11 @@ func parseLabels(labels map[string]string) (specs []spec, warnings []string, err
 	return specs, warnings, nil
 }
 
-func (s *spec) setTag(name, value string) error {
+func (s *serviceSpec) setTag(name, value string) error {
 	if err := printable(name, maxTag); err != nil {
 		return err
 	}
-	if err := printable(value+".", maxValue+1); err != nil {
+	if err := printable(value+".", maxValue+1); err != nil { // The dot lets an empty value pass.
 		return err
 	}
 	if s.tags == nil {

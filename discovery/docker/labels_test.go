@@ -17,7 +17,7 @@ func TestLabelsDefineEndpoints(t *testing.T) {
 		"mqedge.check": "http:18083/status?x=1", "mqedge.check.interval": "2s", "mqedge.check.timeout": "500ms", "mqedge.check.rise": "1", "mqedge.check.fall": "5",
 		"mqedge.0.service": "plain", "mqedge.10.service": "last", "mqedge.10.check": "emqx/availability", "mqedge.2.service": "none", "mqedge.2.check": "none",
 	})
-	want := []spec{
+	want := []serviceSpec{
 		{service: "emqx", name: "node2", weight: 3, sendProxy: "v2", network: "lan", tags: map[string]string{"zone": "b", "note": ""}, checkPort: 18083,
 			check: Check{Type: "http", Path: "/status?x=1", Interval: 2 * time.Second, Timeout: 500 * time.Millisecond, Rise: 1, Fall: 5}},
 		{index: "0.", service: "plain"},

@@ -9,17 +9,17 @@ import (
 
 // Port is a port of the host that a container needs.
 type Port struct {
-	At      netip.AddrPort // an unspecified address stands for all of them
-	From    string         // the label, variable or option that configures it
-	Default bool           // nothing configures it, except perhaps a file in the container
-	Inside  string         // the port of the container, if this one is published
+	At      netip.AddrPort // An unspecified IP means all addresses.
+	From    string         // The label, variable or option that configures it.
+	Default bool           // Nothing configures it, except perhaps a file in the container.
+	Inside  string         // For a published port, the port inside the container.
 }
 
 // Published is [Port].From for ports that Docker publishes.
 const Published = "--publish"
 
 // ports returns the ports of the host that the container needs while it runs.
-func (k *inspected) ports() []Port {
+func (k *knownContainer) ports() []Port {
 	if !k.onHost() {
 		return k.details.toPublish()
 	}
@@ -48,7 +48,7 @@ func portAt(ip netip.Addr, port int, from string) Port {
 	return Port{At: netip.AddrPortFrom(ip.Unmap(), uint16(port)), From: from}
 }
 
-// toPublish returns the ports of the host that --publish names. If it names none, Docker uses a free one.
+// toPublish returns the host ports that --publish names. It skips a --publish without a host port, for which Docker picks a free one.
 func (d details) toPublish() []Port {
 	var out []Port
 	for _, name := range slices.Sorted(maps.Keys(d.HostConfig.PortBindings)) {

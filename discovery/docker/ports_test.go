@@ -36,7 +36,7 @@ func TestTheHostsPortsThatAContainerNeedsAreKnownBeforeItRuns(t *testing.T) {
 	} {
 		d := emqx(c.image, c.env...)
 		d.HostConfig.NetworkMode, d.Config.Labels, d.Config.Hostname = "host", c.labels, "vm7"
-		if got := written((&inspected{details: d}).ports()); got != c.want {
+		if got := written((&knownContainer{details: d}).ports()); got != c.want {
 			t.Errorf("%s:\ngot  %s\nwant %s", name, got, c.want)
 		}
 	}
@@ -58,10 +58,10 @@ func written(ports []Port) string {
 
 func TestPublishedPortsAreThoseOfTheHostThatWereChosen(t *testing.T) {
 	d := container("bridge", nil, nil)
-	d.HostConfig.PortBindings = map[string][]mapping{
+	d.HostConfig.PortBindings = map[string][]portBinding{
 		"1883/tcp": {{"", "21871"}, {"127.0.0.1", "21872"}, {"::", "21873"}}, "8883/tcp": {{"", ""}}, "14567/udp": {{"", "14567"}},
 	}
-	if got := written((&inspected{details: d}).ports()); got != "21871 127.0.0.1:21872 [::]:21873" {
+	if got := written((&knownContainer{details: d}).ports()); got != "21871 127.0.0.1:21872 [::]:21873" {
 		t.Error(got)
 	}
 }
@@ -82,7 +82,7 @@ func TestAContainerFailsThatDoesNotGetToWork(t *testing.T) {
 		if err := json.Unmarshal([]byte(state), &d); err != nil {
 			t.Fatal(err)
 		}
-		if got := d.fails(now); got != want {
+		if got := d.isFailing(now); got != want {
 			t.Errorf("%s: %v", state, got)
 		}
 	}

@@ -9,12 +9,12 @@ type State struct {
 	Since     time.Time
 }
 
-// report is what was last logged about a container.
-type report struct {
-	text      string
-	endpoints bool // it had endpoints
-	impaired  bool
-	warned    bool
+// logState is what was last logged about a container.
+type logState struct {
+	key            string
+	hasEndpoints   bool
+	impaired       bool
+	warningsLogged bool // Warnings are logged only the first time that a container is logged.
 }
 
 // State returns the state of the connection to the Engine.
@@ -27,30 +27,29 @@ func (a *Agent) State() State {
 // Socket returns Options.Socket.
 func (a *Agent) Socket() string { return a.o.Socket }
 
-// report logs changes of a container.
-func (a *Agent) report(c Container) {
-	before := a.reported[c.ID]
-	now := report{text: c.summary(), endpoints: len(c.Endpoints) > 0, impaired: c.Impairment != "", warned: true}
-	if before.text == now.text {
+func (a *Agent) logChanges(c Container) {
+	before := a.logged[c.ID]
+	now := logState{key: c.logKey(), hasEndpoints: len(c.Endpoints) > 0, impaired: c.Impairment != "", warningsLogged: true}
+	if before.key == now.key {
 		return
 	}
-	a.reported[c.ID] = now
+	a.logged[c.ID] = now
 	switch {
 	case c.Wrong:
 		a.log.Warn("container cannot be announced", "container", c.Name, "reason", c.Reason)
-	case before.endpoints && !now.endpoints:
+	case before.hasEndpoints && !now.hasEndpoints:
 		a.log.Info("container is no longer announced", "container", c.Name, "reason", c.Reason)
-	case now.endpoints && now.impaired:
+	case now.hasEndpoints && now.impaired:
 		a.log.Warn("container is not healthy; it keeps its clients, and new ones avoid it", "container", c.Name, "reason", c.Reason)
-	case before.endpoints && before.impaired:
+	case before.hasEndpoints && before.impaired:
 		a.log.Info("container is healthy again", "container", c.Name)
 	default:
-		for _, o := range c.Endpoints {
-			a.log.Info("found an endpoint in a container", "container", c.Name, "service", o.Service, "address", o.Addr, "check", o.Check.Type)
+		for _, e := range c.Endpoints {
+			a.log.Info("found an endpoint in a container", "container", c.Name, "service", e.Service, "address", e.Addr, "check", e.Check.Type)
 		}
 	}
 	for _, w := range c.Warnings {
-		if before.warned {
+		if before.warningsLogged {
 			break
 		}
 		a.log.Warn("container: "+w, "container", c.Name)

@@ -33,7 +33,7 @@ func (e *engine) readIsolation(ctx context.Context) isolation {
 		SecurityOptions []string
 		ServerVersion   string
 	}
-	err := e.decode(ctx, "/info", nil, maxDetails, &info)
+	err := e.decode(ctx, "/info", nil, maxDetailsSize, &info)
 	rootless := err == nil && slices.Contains(info.SecurityOptions, "name=rootless")
 	return isolation{bridges: rootless, hostNetwork: rootless && !sharesHostNetwork(info.ServerVersion)}
 }
@@ -47,8 +47,8 @@ func sharesHostNetwork(version string) bool {
 	return slices.Compare([]int{major, minor}, []int{29, 5}) >= 0
 }
 
-// rootlessWarnings returns why others do not reach the endpoints of a container of a rootless Engine, if that is so.
-func (k *inspected) rootlessWarnings(c Container, isolated isolation) []string {
+// rootlessWarnings returns a warning if a rootless Engine makes the container's endpoints unreachable for edges.
+func (k *knownContainer) rootlessWarnings(c Container, isolated isolation) []string {
 	if c.OnHost && isolated.hostNetwork {
 		return []string{rootlessHost}
 	}
@@ -56,11 +56,11 @@ func (k *inspected) rootlessWarnings(c Container, isolated isolation) []string {
 		return nil
 	}
 	networks := k.details.NetworkSettings.Networks
-	if k.target != nil {
-		networks = k.target.NetworkSettings.Networks
+	if k.networkOwner != nil {
+		networks = k.networkOwner.NetworkSettings.Networks
 	}
-	for _, o := range c.Endpoints {
-		at, err := netip.ParseAddrPort(o.Addr)
+	for _, e := range c.Endpoints {
+		at, err := netip.ParseAddrPort(e.Addr)
 		if err != nil {
 			continue
 		}
