@@ -38,31 +38,31 @@ var (
 	loopback6 = netip.MustParsePrefix("::1/128")
 )
 
-// member returns why a member may not have this address, or "".
-func (l allowList) member(ip netip.Addr) string {
+// memberRefusal returns why a member may not have this address, or "".
+func (l allowList) memberRefusal(ip netip.Addr) string {
 	ip = ip.Unmap()
 	if !ip.IsValid() || ip.IsUnspecified() || ip.IsMulticast() || ip.Zone() != "" || !l.contains(ip) {
 		return refusedAddress
 	}
 	for _, s := range refusedRanges {
-		if s.Contains(ip) && !l.names(ip, s) {
+		if s.Contains(ip) && !l.allowsExplicitly(ip, s) {
 			return refusedAddress
 		}
 	}
 	return ""
 }
 
-// endpoint returns why an endpoint may not have this address, or "". same means that the announcer is on this host, or on a network of
-// loopback addresses, where loopback addresses are allowed.
-func (l allowList) endpoint(addr netip.AddrPort, same bool) string {
+// endpointRefusal returns why an endpoint may not have this address, or "". A loopback address needs an explicit prefix in the
+// list, unless sameHost says that the announcer shares this host's loopback.
+func (l allowList) endpointRefusal(addr netip.AddrPort, sameHost bool) string {
 	if addr.Port() == 0 {
 		return refusedAddress
 	}
 	ip := addr.Addr().Unmap()
-	if reason := l.member(ip); reason != "" {
+	if reason := l.memberRefusal(ip); reason != "" {
 		return reason
 	}
-	if ip.IsLoopback() && !same && !l.names(ip, loopback4) && !l.names(ip, loopback6) {
+	if ip.IsLoopback() && !sameHost && !l.allowsExplicitly(ip, loopback4) && !l.allowsExplicitly(ip, loopback6) {
 		return refusedLoopback
 	}
 	return ""
@@ -72,8 +72,8 @@ func (l allowList) contains(ip netip.Addr) bool {
 	return len(l) == 0 || slices.ContainsFunc(l, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
-// names reports whether the list has a prefix within the range that contains ip: 0.0.0.0/0 does not allow 127.0.0.1.
-func (l allowList) names(ip netip.Addr, within netip.Prefix) bool {
+// allowsExplicitly reports whether a prefix of the list contains ip and lies inside within. So 0.0.0.0/0 does not allow 127.0.0.1.
+func (l allowList) allowsExplicitly(ip netip.Addr, within netip.Prefix) bool {
 	return slices.ContainsFunc(l, func(p netip.Prefix) bool {
 		return p.Contains(ip) && within.Contains(p.Addr()) && p.Bits() >= within.Bits()
 	})

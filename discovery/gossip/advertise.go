@@ -38,7 +38,7 @@ func bindError(bind netip.AddrPort, err error) error {
 	return fmt.Errorf("gossip.bind %s: %w", bind, err)
 }
 
-// splitAdvertise splits host or host:port. Port 0 means that of bind.
+// splitAdvertise splits host or host:port. Port 0 stands for the port of gossip.bind.
 func splitAdvertise(advertise string) (host string, port uint16, err error) {
 	if ip, err := netip.ParseAddr(advertise); err == nil {
 		return ip.String(), 0, nil
@@ -67,7 +67,7 @@ func (o Options) advertised(ctx context.Context, bound netip.AddrPort) (netip.Ad
 		if err != nil || len(ips) == 0 {
 			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: cannot resolve the name: %v; use the IP address at which other members reach this host", o.Advertise, err)
 		}
-		ip = preferred(ips, ip.Is4())
+		ip = preferredAddr(ips, ip.Is4())
 		if number != 0 {
 			port = number
 		}
@@ -83,10 +83,10 @@ func (o Options) advertised(ctx context.Context, bound netip.AddrPort) (netip.Ad
 	return netip.AddrPortFrom(ip, port), nil
 }
 
-// preferred returns the first address of the same family as bind, or else the first.
-func preferred(ips []netip.Addr, only4 bool) netip.Addr {
+// preferredAddr returns the first address of the wanted family, or else the first of all.
+func preferredAddr(ips []netip.Addr, wantIPv4 bool) netip.Addr {
 	for _, ip := range ips {
-		if ip.Unmap().Is4() == only4 {
+		if ip.Unmap().Is4() == wantIPv4 {
 			return ip.Unmap()
 		}
 	}

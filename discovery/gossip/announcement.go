@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// Announcement is an endpoint that a node announces.
+// Announcement is an endpoint that a node announces. Here, a node is a gossip member, not an EMQX node.
 type Announcement struct {
 	Service string
 	Addr    string            // IP:port; an empty host stands for the address at which others reach this node
@@ -41,12 +41,12 @@ func (h Health) String() string {
 	}
 }
 
-// Limits for one node, of what it sends and of what is accepted from it.
+// These limits apply both to what a node sends and to what it accepts.
 const (
-	maxAnnouncements = 4096 // of one node
-	maxPairs         = 16   // tags or facts of one endpoint
-	maxName          = 128  // of a service, a node, a tag, a kind
-	maxValue         = 256  // of a tag or a fact of an endpoint
+	maxAnnouncements = 4096 // Announcements per node.
+	maxPairs         = 16   // Tags, or facts, per endpoint.
+	maxName          = 128  // Bytes per service, node, tag or kind name.
+	maxValue         = 256  // Bytes per tag or fact value.
 )
 
 // MaxAnnouncements is the maximum number of endpoints that a node may announce.
@@ -77,11 +77,11 @@ type endpointKey struct {
 	addr    netip.AddrPort
 }
 
-func (o announcement) key() endpointKey { return endpointKey{o.service, o.addr} }
+func (a announcement) key() endpointKey { return endpointKey{a.service, a.addr} }
 
-func (o announcement) equal(other announcement) bool {
-	return o.key() == other.key() && o.weight == other.weight && o.health == other.health &&
-		maps.Equal(o.tags, other.tags) && maps.Equal(o.facts, other.facts)
+func (a announcement) equal(other announcement) bool {
+	return a.key() == other.key() && a.weight == other.weight && a.health == other.health &&
+		maps.Equal(a.tags, other.tags) && maps.Equal(a.facts, other.facts)
 }
 
 // check returns an error if the announcement is invalid. Its address is checked by resolve.
@@ -105,8 +105,8 @@ func (a Announcement) check() error {
 	return nil
 }
 
-// resolve replaces an empty host by own.
-func (a Announcement) resolve(own netip.Addr) (announcement, error) {
+// resolve parses the address, and replaces an empty host by ownIP.
+func (a Announcement) resolve(ownIP netip.Addr) (announcement, error) {
 	host, port, err := net.SplitHostPort(a.Addr)
 	if err != nil {
 		return announcement{}, fmt.Errorf("address %q: expected IP:port, or :port for this host's own address", a.Addr)
@@ -115,7 +115,7 @@ func (a Announcement) resolve(own netip.Addr) (announcement, error) {
 	if err != nil || number == 0 {
 		return announcement{}, fmt.Errorf("address %q: the port must be from 1 to 65535", a.Addr)
 	}
-	addr := own
+	addr := ownIP
 	if host != "" {
 		if addr, err = netip.ParseAddr(host); err != nil || addr.Zone() != "" {
 			return announcement{}, fmt.Errorf("address %q: expected an IP address, because other members check it against gossip.allow; leave the host empty to use this host's address", a.Addr)

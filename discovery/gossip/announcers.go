@@ -3,7 +3,8 @@ package gossip
 import "net/netip"
 
 // Announcers returns the IP addresses of the members that announce each endpoint, for any service, by the endpoint's address. A dead
-// member counts for as long as its announcements are remembered.
+// member counts for as long as its announcements are remembered. A Foreign member is skipped, because it advertises the
+// loopback address of another host.
 func (n *Node) Announcers() map[string][]netip.Addr {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -9,91 +9,98 @@ import (
 
 const (
 	maxMembers          = 4096
-	maxAllAnnouncements = 65536 // of all nodes together
+	maxAllAnnouncements = 65536 // The total for all members.
 
 	// memberMemory is how long the node tries to reach a dead member again.
 	memberMemory = 7 * 24 * time.Hour
 )
 
-// catalog holds the members and their announcements. It is not safe for concurrent use: Node.mu guards it.
+// catalog holds the gossip members that this node (the local member) knows, and their sets. A set is all endpoints that one member, its
+// origin, announces, with a sequence number as its version. Every start of a process creates a new member, so several members may have had
+// the same address. Node.mu guards the catalog.
 type catalog struct {
-	own      ownSet
-	ownAddr  netip.AddrPort
-	allow    allowList
-	limit    time.Duration // Options.SuspectLimit
-	refusals *refusals
+	own          ownSet
+	ownAddr      netip.AddrPort
+	allow        allowList
+	suspectLimit time.Duration
+	refusals     *refusals
 
-	members    map[string]*Member // by name, without this node
+	members    map[string]*Member // The other members, by name.
 	aliveCount int
-	at         map[netip.AddrPort]string // the newest member that was seen alive at an address
+	ownerOf    map[netip.AddrPort]string // The name of the newest member that was seen alive at each address.
 
-	sets          map[string]*set // of others
-	announcements int             // total of sets
+	sets              map[string]*set // The other members' sets, by origin.
+	announcementCount int             // Over all sets.
 
-	dirty map[string]bool // services whose endpoints may have changed
+	dirtyServices map[string]bool // The services whose endpoints may have changed.
 
-	observer bool // Another process still has ownAddr.
+	isObserver bool // Another process still has ownAddr. See [Options].Observe.
 }
 
-func newCatalog(name string, allow allowList, limit time.Duration, r *refusals) *catalog {
+func newCatalog(name string, allow allowList, suspectLimit time.Duration, r *refusals) *catalog {
 	return &catalog{
-		own:      ownSet{set: set{origin: name}},
-		allow:    allow,
-		limit:    limit,
-		refusals: r,
-		members:  make(map[string]*Member),
-		at:       make(map[netip.AddrPort]string),
-		sets:     make(map[string]*set),
-		dirty:    make(map[string]bool),
+		own:           ownSet{set: set{origin: name}},
+		allow:         allow,
+		suspectLimit:  suspectLimit,
+		refusals:      r,
+		members:       make(map[string]*Member),
+		ownerOf:       make(map[netip.AddrPort]string),
+		sets:          make(map[string]*set),
+		dirtyServices: make(map[string]bool),
 	}
 }
 
-// memberJoined records that a member is alive.
+// memberJoined records that a member is reported alive, and decides whether it now owns its address.
 func (c *catalog) memberJoined(name string, addr netip.AddrPort, now time.Time) {
 	m := c.members[name]
-	other := c.at[addr]
-	// The news may be about a process that ended long ago. A member that is new here is accepted with any time of start: clocks may change.
-	over := m != nil && !m.Alive && other != name && bootOf(other) > bootOf(name)
+	owner := c.ownerOf[addr]
+	// The report is stale if it revives a dead member whose address a later process has taken. An unknown member is never stale, even with
+	// an earlier start time, because its clock may have been set back.
+	isStale := m != nil && !m.Alive && owner != name && startSuffix(owner) > startSuffix(name)
 	if m == nil {
 		m = c.addMember(name)
 	}
 	if !m.Alive {
 		s := c.sets[name]
-		m.Alive, m.Left, m.Since = true, over || s != nil && s.left, now
+		saidItLeft := s != nil && s.left
+		m.Alive, m.Since = true, now
+		m.Left = isStale || saidItLeft // Alive only mirrors memberlist, which may be out of date.
 		m.cameBack = m.wasGone
 		c.aliveCount++
 	}
 	m.Addr, m.Unconfirmed = addr, false
 	c.markDirty(c.sets[name])
 	if m.Foreign {
-		return // It does not take the address from a member on this host.
+		return // It seems to be on another host's loopback, so it must not displace a local member with the same address.
 	}
-	if before := c.members[other]; other != name && before != nil && !before.Alive {
-		before.Left = true // another process has its address now
+	if previous := c.members[owner]; owner != name && previous != nil && !previous.Alive {
+		previous.Left = true // Another process has its address now.
 	}
-	if other == "" || !c.alive(other) && !over || bootOf(name) > bootOf(other) {
-		c.at[addr] = name
-		c.markDirty(c.sets[other])
+	replacesDeadOwner := !c.alive(owner) && !isStale
+	startedAfterOwner := startSuffix(name) > startSuffix(owner)
+	if owner == "" || replacesDeadOwner || startedAfterOwner {
+		c.ownerOf[addr] = name
+		c.markDirty(c.sets[owner])
 	}
 }
 
 // addMember adds a member that is not alive yet.
 func (c *catalog) addMember(name string) *Member {
 	if len(c.members) >= 2*maxMembers {
-		c.forgetDead()
+		c.removeDeadMembers()
 	}
 	c.members[name] = &Member{Name: name}
 	return c.members[name]
 }
 
-// memberGone records that a member died or left. memberlist does not distinguish these, but a set does.
+// memberGone records that a member died or left. memberlist reports both alike; only set.left tells them apart.
 func (c *catalog) memberGone(name string, now time.Time) {
 	m := c.members[name]
 	if m == nil || !m.Alive {
 		return
 	}
 	m.Alive, m.Since, m.wasGone = false, now, true
-	m.Left = m.Left || c.replaced(m)
+	m.Left = m.Left || c.isAddressTaken(m)
 	c.aliveCount--
 	if s := c.sets[name]; s != nil {
 		s.lastAlive = now
@@ -101,15 +108,15 @@ func (c *catalog) memberGone(name string, now time.Time) {
 	}
 }
 
-// replaced reports whether another process now has the address of a member.
-func (c *catalog) replaced(m *Member) bool {
-	other := c.at[m.Addr]
-	return m.Addr == c.ownAddr || other != m.Name && c.alive(other)
+// isAddressTaken reports whether another process now has the address of a member.
+func (c *catalog) isAddressTaken(m *Member) bool {
+	owner := c.ownerOf[m.Addr]
+	return m.Addr == c.ownAddr || owner != m.Name && c.alive(owner)
 }
 
-// wasReplaced is like replaced, but stays true after the other process has ended too.
+// wasReplaced is like isAddressTaken, but stays true after the other process has ended too.
 func (c *catalog) wasReplaced(m *Member) bool {
-	return c.replaced(m) || !m.Alive && bootOf(c.at[m.Addr]) > bootOf(m.Name)
+	return c.isAddressTaken(m) || !m.Alive && startSuffix(c.ownerOf[m.Addr]) > startSuffix(m.Name)
 }
 
 func (c *catalog) alive(name string) bool {
@@ -117,22 +124,23 @@ func (c *catalog) alive(name string) bool {
 	return m != nil && m.Alive
 }
 
-// superseded reports whether another process now has the address of the set's node, or had it and left. An address has one process at a
-// time, so the set is obsolete, however its node ended.
-func (c *catalog) superseded(s *set) bool {
+// isSuperseded reports whether another process has taken the address of the set's origin and published its own set. That process must be
+// alive or have left. An address has one process at a time, so s is then obsolete, however its origin ended.
+func (c *catalog) isSuperseded(s *set) bool {
 	m := c.members[s.origin]
 	if m == nil {
 		return false
 	}
-	if m.Addr == c.ownAddr && !c.observer {
-		return c.own.seq > 0
+	if m.Addr == c.ownAddr && !c.isObserver {
+		hasPublished := c.own.seq > 0
+		return hasPublished
 	}
-	other := c.at[m.Addr]
-	now := c.sets[other]
-	return now != nil && other != s.origin && (c.alive(other) || now.left)
+	owner := c.ownerOf[m.Addr]
+	ownerSet := c.sets[owner]
+	return ownerSet != nil && owner != s.origin && (c.alive(owner) || ownerSet.left)
 }
 
-// age returns how long the set's node has not been alive, as far as this node knows.
+// age returns how long the set's origin has been dead, as far as this node knows.
 func (c *catalog) age(s *set, now time.Time) time.Duration {
 	if c.alive(s.origin) {
 		return 0
@@ -140,42 +148,42 @@ func (c *catalog) age(s *set, now time.Time) time.Duration {
 	return max(now.Sub(s.lastAlive), 0)
 }
 
-// lifetime is the age at which a set is not sent to others any more. The set of a node that left is kept longer than the set that it
-// replaces, which could otherwise come back.
-func (c *catalog) lifetime(left bool) time.Duration {
-	if left {
-		return 3 * c.limit
+// maxAge returns the age beyond which a set is no longer sent or accepted. The empty set of a member that has left is a tombstone: it must
+// outlive the member's earlier sets, or gossip could bring one of them back.
+func (c *catalog) maxAge(originHasLeft bool) time.Duration {
+	if originHasLeft {
+		return 3 * c.suspectLimit
 	}
-	return c.limit
+	return c.suspectLimit
 }
 
-// put stores a whole set if it is newer than the known one, and reports whether it was.
-func (c *catalog) put(w wireSet, now time.Time) bool {
+// putSet stores a whole set if it is newer than the known one, and reports whether it was.
+func (c *catalog) putSet(w wireSet, now time.Time) bool {
 	if w.origin == c.own.origin {
 		return false
 	}
 	s := c.sets[w.origin]
 	if s != nil && w.seq <= s.seq {
 		if w.seq == s.seq && !c.alive(s.origin) {
-			s.lastAlive = later(s.lastAlive, now.Add(-w.age)) // the sender may have seen the node more recently
+			s.lastAlive = later(s.lastAlive, now.Add(-w.age)) // The sender may have seen the origin more recently.
 		}
 		return false
 	}
-	if w.age > c.lifetime(w.left) || !c.checkLimits(s, w.origin, len(w.announcements)) {
+	if w.age > c.maxAge(w.left) || !c.hasCapacityFor(s, w.origin, len(w.announcements)) {
 		return false
 	}
 	announcements := make(map[endpointKey]announcement, len(w.announcements))
-	for _, o := range w.announcements {
-		announcements[o.key()] = o
+	for _, a := range w.announcements {
+		announcements[a.key()] = a
 	}
-	c.replace(s, &set{origin: w.origin, seq: w.seq, left: w.left, lastAlive: now.Add(-w.age), announcements: announcements})
+	c.replaceSet(s, &set{origin: w.origin, seq: w.seq, left: w.left, lastAlive: now.Add(-w.age), announcements: announcements})
 	return true
 }
 
-// checkLimits reports whether a new set of origin fits into the catalog, and counts a refusal if it does not. old is the set that it would
-// replace, or nil.
-func (c *catalog) checkLimits(old *set, origin string, announcements int) bool {
-	total := c.announcements + announcements
+// hasCapacityFor reports whether a new set of origin fits into the catalog, and counts a refusal if it does not. old is the set that it
+// would replace, or nil.
+func (c *catalog) hasCapacityFor(old *set, origin string, announcements int) bool {
+	total := c.announcementCount + announcements
 	if old != nil {
 		total -= len(old.announcements)
 	}
@@ -187,54 +195,53 @@ func (c *catalog) checkLimits(old *set, origin string, announcements int) bool {
 	return true
 }
 
-// patch applies a delta. It reports whether the delta was new, and whether the whole set has to be fetched because the delta does not apply
-// to the known one.
-func (c *catalog) patch(d delta, now time.Time) (news, fetch bool) {
+// applyDelta applies a change to a set. mustFetch means that the delta builds on a version that this node lacks.
+func (c *catalog) applyDelta(d delta, now time.Time) (isNew, mustFetch bool) {
 	if d.origin == c.own.origin {
 		return false, false
 	}
 	s := c.sets[d.origin]
-	var known uint64
+	var knownSeq uint64
 	if s != nil {
-		known = s.seq
+		knownSeq = s.seq
 	}
-	if d.to <= known {
+	if d.to <= knownSeq {
 		return false, false
 	}
-	if known < d.from {
+	if knownSeq < d.from {
 		return true, true
 	}
 	announcements := make(map[endpointKey]announcement)
-	if s != nil && !d.left && d.from > 0 { // a delta from 0 is the whole set, and may not list removals
+	if s != nil && !d.left && d.from > 0 { // A delta from 0 is the whole set, and need not list removals.
 		maps.Copy(announcements, s.announcements)
 	}
-	for _, p := range d.removed {
-		delete(announcements, p)
+	for _, key := range d.removed {
+		delete(announcements, key)
 	}
 	if !d.left {
-		for _, o := range d.changed {
-			announcements[o.key()] = o
+		for _, a := range d.changed {
+			announcements[a.key()] = a
 		}
 	}
-	if !c.checkLimits(s, d.origin, len(announcements)) {
+	if !c.hasCapacityFor(s, d.origin, len(announcements)) {
 		return false, false
 	}
-	c.replace(s, &set{origin: d.origin, seq: d.to, left: d.left, lastAlive: now, announcements: announcements})
+	c.replaceSet(s, &set{origin: d.origin, seq: d.to, left: d.left, lastAlive: now, announcements: announcements})
 	return true, false
 }
 
-func (c *catalog) replace(old, s *set) {
+func (c *catalog) replaceSet(old, s *set) {
 	if old != nil {
-		c.announcements -= len(old.announcements)
+		c.announcementCount -= len(old.announcements)
 		c.markDirty(old)
 	}
-	c.announcements += len(s.announcements)
+	c.announcementCount += len(s.announcements)
 	c.sets[s.origin] = s
 	c.markDirty(s)
 	if m := c.members[s.origin]; m != nil && s.left {
-		m.Left = true // remembered longer than the set
+		m.Left = true // The member is remembered longer than its set.
 	}
-	if old == nil { // it may supersede the set of an earlier process at the same address
+	if old == nil { // A first set may supersede the set of an earlier process at the same address.
 		if m := c.members[s.origin]; m != nil {
 			for _, other := range c.members {
 				if other != m && other.Addr == m.Addr {
@@ -245,8 +252,8 @@ func (c *catalog) replace(old, s *set) {
 	}
 }
 
-func (c *catalog) drop(s *set) {
-	c.announcements -= len(s.announcements)
+func (c *catalog) dropSet(s *set) {
+	c.announcementCount -= len(s.announcements)
 	delete(c.sets, s.origin)
 	c.markDirty(s)
 }
@@ -255,8 +262,8 @@ func (c *catalog) markDirty(s *set) {
 	if s == nil {
 		return
 	}
-	for p := range s.announcements {
-		c.dirty[p.service] = true
+	for key := range s.announcements {
+		c.dirtyServices[key.service] = true
 	}
 }
 
@@ -266,35 +273,35 @@ func (c *catalog) expire(now time.Time, needed func(*set) bool) {
 		if c.alive(s.origin) {
 			continue
 		}
-		if c.superseded(s) || c.age(s, now) > c.lifetime(s.left) && !needed(s) {
-			c.drop(s)
+		if c.isSuperseded(s) || c.age(s, now) > c.maxAge(s.left) && !needed(s) {
+			c.dropSet(s)
 		}
 	}
 	for name, m := range c.members {
 		if !m.Alive && now.Sub(m.Since) > memberMemory {
-			c.forget(name)
+			c.removeMember(name)
 		}
 	}
 }
 
-func (c *catalog) forget(name string) {
-	if m := c.members[name]; m != nil && c.at[m.Addr] == name {
-		delete(c.at, m.Addr)
+func (c *catalog) removeMember(name string) {
+	if m := c.members[name]; m != nil && c.ownerOf[m.Addr] == name {
+		delete(c.ownerOf, m.Addr)
 	}
 	delete(c.members, name)
 }
 
-// forgetDead makes room after many restarts, each of which creates a new member.
-func (c *catalog) forgetDead() {
+// removeDeadMembers makes room after many restarts, each of which creates a new member.
+func (c *catalog) removeDeadMembers() {
 	for name, m := range c.members {
 		if !m.Alive {
-			c.forget(name)
+			c.removeMember(name)
 		}
 	}
 }
 
-// nameSeparator is between the host's name and the time of start. So a process that starts again is a new member, which others accept at
-// once, at any address.
+// nameSeparator separates the host from the start time in a member's name. The start time makes a restarted process a new member, which
+// others accept at once, at any address.
 const nameSeparator = "~"
 
 func cutName(name string) (host, boot string, ok bool) {
@@ -305,7 +312,8 @@ func cutName(name string) (host, boot string, ok bool) {
 	return name[:i], name[i+1:], true
 }
 
-func bootOf(name string) string {
+// startSuffix returns the encoded start time in a member's name. Later starts sort higher.
+func startSuffix(name string) string {
 	_, boot, _ := cutName(name)
 	return boot
 }

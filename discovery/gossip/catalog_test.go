@@ -29,21 +29,21 @@ func TestADeltaOverALimitCountsAsOneRefusal(t *testing.T) {
 			for i := range test.hosts {
 				origin := fmt.Sprintf("host%d~1", i)
 				d.seqs[origin] = 1
-				if !d.c.put(wireSet{origin: origin, seq: 1, announcements: announcementsFrom(1, test.endpointsEach)}, d.now) {
+				if !d.c.putSet(wireSet{origin: origin, seq: 1, announcements: announcementsFrom(1, test.endpointsEach)}, d.now) {
 					t.Fatalf("the set of %s was refused, although it is within the limits", origin)
 				}
 			}
 
 			known := d.seqs[test.origin]
 			oneMore := delta{origin: test.origin, from: known, to: known + 1, changed: announcementsFrom(60000, 1)}
-			if isNew, mustFetch := d.c.patch(oneMore, d.now); isNew || mustFetch {
+			if isNew, mustFetch := d.c.applyDelta(oneMore, d.now); isNew || mustFetch {
 				t.Errorf("patch returned %v, %v for a delta over the limit", isNew, mustFetch)
 			}
 			if got := d.c.refusals.snapshot()[refusedTooMany]; got != 1 {
 				t.Errorf("%d refusals were counted, want 1", got)
 			}
-			if want := test.hosts * test.endpointsEach; d.c.announcements != want {
-				t.Errorf("the catalog holds %d announcements, want %d as before", d.c.announcements, want)
+			if want := test.hosts * test.endpointsEach; d.c.announcementCount != want {
+				t.Errorf("the catalog holds %d announcements, want %d as before", d.c.announcementCount, want)
 			}
 		})
 	}

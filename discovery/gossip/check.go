@@ -53,7 +53,8 @@ func (o Options) CheckAnnouncement(a Announcement) error {
 	if err != nil {
 		return err
 	}
-	if !resolved.addr.Addr().IsMulticast() && allowList(o.Allow).endpoint(resolved.addr, true) != "" {
+	const sameHost = true
+	if !resolved.addr.Addr().IsMulticast() && allowList(o.Allow).endpointRefusal(resolved.addr, sameHost) != "" {
 		return fmt.Errorf("address %q: other members would refuse it (gossip.allow: %s); "+
 			"announce another address, or add its network to gossip.allow", a.Addr, allowList(o.Allow))
 	}
@@ -72,7 +73,7 @@ func (o Options) checkAdvertised(ip netip.Addr) *OptionError {
 	switch {
 	case couldBeAllowed && !allow.contains(ip):
 		return &OptionError{key, fmt.Sprintf("gossip.allow (%s) does not include this host's own address %s; add it, or %s", allow, ip, remedy)}
-	case allow.member(ip) != "":
+	case allow.memberRefusal(ip) != "":
 		return &OptionError{key, fmt.Sprintf("%s is not usable by other members; %s", ip, remedy)}
 	case o.KeyFile == "" && !ip.IsLoopback():
 		return &OptionError{"gossip.key_file", fmt.Sprintf("required because %s is %s; "+

@@ -64,7 +64,7 @@ func TestWhoseAddressHasAnotherProcessHasLeftAndWhoDiesHasNot(t *testing.T) {
 	d.NotifyLeave(&memberlist.Node{Name: "b~1", Addr: other.Addr().AsSlice(), Port: 7946})
 	n.catalog.memberJoined("b~2", other, now) // later, and then both leave
 	for _, name := range []string{"a~2", "b~2"} {
-		n.catalog.put(wireSet{origin: name, seq: 1, left: true}, now)
+		n.catalog.putSet(wireSet{origin: name, seq: 1, left: true}, now)
 		n.catalog.memberGone(name, now)
 	}
 	n.catalog.memberJoined("c~1", netip.MustParseAddrPort("127.0.0.4:7946"), now)

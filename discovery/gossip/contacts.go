@@ -52,8 +52,8 @@ func (c *contacts) received(ip netip.Addr) {
 // connected records that an address has accepted a connection.
 func (c *contacts) connected(ip netip.Addr) { c.update(ip, func(k *contact) { k.works = true }) }
 
-// lostResponse records that a member has responded to a probe over TCP, but not to the one over UDP. It sends that response to the address
-// that this node advertises.
+// lostResponse records that a member has responded to a probe over TCP, but not to the one over UDP. Members send UDP responses to the
+// address that this node advertises.
 func (c *contacts) lostResponse(ip netip.Addr) { c.update(ip, func(k *contact) { k.lostResponses++ }) }
 
 func (c *contacts) update(ip netip.Addr, change func(*contact)) {

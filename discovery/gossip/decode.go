@@ -9,7 +9,8 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// decode returns a delta, []wireSet, request, []wireFact, state or direct that shares no memory with b. The error is errMalformed.
+// decode returns a message of type [delta], []wireSet, [request], []wireRecord, [state] or [direct]. The message shares no memory with b.
+// The error is errMalformed.
 func decode(b []byte) (any, error) {
 	r := &reader{rest: b}
 	if r.byte() != format {
@@ -23,10 +24,10 @@ func decode(b []byte) (any, error) {
 		message = list(r, maxSets, (*reader).set)
 	case kindRequest:
 		message = request{r.name(), list(r, maxSets, (*reader).digest)}
-	case kindFacts:
-		message = list(r, maxFacts, (*reader).fact)
+	case kindRecords:
+		message = list(r, maxRecords, (*reader).record)
 	case kindState:
-		message = state{list(r, maxSets, (*reader).set), list(r, maxSets, (*reader).digest), list(r, maxFacts, (*reader).fact)}
+		message = state{list(r, maxSets, (*reader).set), list(r, maxSets, (*reader).digest), list(r, maxRecords, (*reader).record)}
 	case kindDirect:
 		message = direct{r.name(), append([]byte(nil), r.bytes(MaxPayload)...)}
 	default:
@@ -160,23 +161,25 @@ func (r *reader) pairs() map[string]string {
 }
 
 func (r *reader) announcement() announcement {
-	o := announcement{service: r.name(), addr: r.addr()}
+	a := announcement{service: r.name(), addr: r.addr()}
 	weight := r.number()
-	o.weight = uint32(min(max(weight, 1), math.MaxUint32))
-	o.health = Health(r.byte())
-	if o.health > Down {
+	a.weight = uint32(min(max(weight, 1), math.MaxUint32))
+	a.health = Health(r.byte())
+	if a.health > Down {
 		r.fail()
 	}
-	o.tags = r.pairs()
-	o.facts = r.pairs()
-	return o
+	a.tags = r.pairs()
+	a.facts = r.pairs()
+	return a
 }
 
 func (r *reader) delta() delta {
 	d := delta{origin: r.name(), from: r.number(), to: r.number(), left: r.bool()}
 	d.changed = list(r, maxAnnouncements, (*reader).announcement)
 	d.removed = list(r, maxAnnouncements, func(r *reader) endpointKey { return endpointKey{r.name(), r.addr()} })
-	if d.from > d.to || d.to == 0 || d.from == d.to && len(d.changed)+len(d.removed) > 0 {
+	isVersionOnly := d.from == d.to
+	hasChanges := len(d.changed)+len(d.removed) > 0
+	if d.from > d.to || d.to == 0 || isVersionOnly && hasChanges {
 		r.fail()
 	}
 	return d
@@ -184,9 +187,10 @@ func (r *reader) delta() delta {
 
 func (r *reader) set() wireSet {
 	s := wireSet{origin: r.name(), seq: r.number(), left: r.bool(), age: r.duration()}
-	before := len(r.rest)
+	restBefore := len(r.rest)
 	s.announcements = list(r, maxAnnouncements, (*reader).announcement)
-	if s.seq == 0 || s.left && len(s.announcements) > 0 || before-len(r.rest) > maxSetSize {
+	size := restBefore - len(r.rest)
+	if s.seq == 0 || s.left && len(s.announcements) > 0 || size > maxSetSize {
 		r.fail()
 	}
 	return s
@@ -194,10 +198,10 @@ func (r *reader) set() wireSet {
 
 func (r *reader) digest() digest { return digest{r.name(), r.number()} }
 
-func (r *reader) fact() wireFact {
-	f := wireFact{kind: r.name(), key: r.text(records.MaxSharedKey)}
-	f.value = append([]byte(nil), r.bytes(records.MaxSharedValue)...)
-	f.owner, f.stamp, f.ttl = r.name(), r.number(), r.duration()
-	f.deleted, f.secret = r.bool(), r.bool()
-	return f
+func (r *reader) record() wireRecord {
+	w := wireRecord{kind: r.name(), key: r.text(records.MaxSharedKey)}
+	w.value = append([]byte(nil), r.bytes(records.MaxSharedValue)...)
+	w.owner, w.stamp, w.ttl = r.name(), r.number(), r.duration()
+	w.deleted, w.secret = r.bool(), r.bool()
+	return w
 }

@@ -14,7 +14,7 @@ var errRefused = errors.New("refused")
 // delegate receives the callbacks of memberlist, which may hold its own locks. So nothing here calls memberlist or blocks.
 type delegate struct{ node *Node }
 
-// NodeMeta returns nothing: sets are too large for it.
+// NodeMeta returns nothing: a member's announcements are too large for memberlist's metadata.
 func (d delegate) NodeMeta(int) []byte { return nil }
 
 func (d delegate) NotifyMsg(b []byte) {
@@ -30,8 +30,9 @@ func (d delegate) NotifyMsg(b []byte) {
 			n.spreader.receiveDelta(m, b, now)
 		case []wireSet:
 			n.spreader.receiveSets(m, now)
-		case []wireFact:
-			n.replica.receive(m, false, now)
+		case []wireRecord:
+			const isStartupExchange = false
+			n.replica.receive(m, isStartupExchange, now)
 		case direct:
 			n.inbox.add(m)
 		case request:
@@ -51,7 +52,7 @@ func (d delegate) LocalState(join bool) []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := n.catalog.stateToSend(join, now)
-	s.facts = n.replica.facts(now, n.Encrypted())
+	s.records = n.replica.wireRecords(now, n.Encrypted())
 	return encodeState(s)
 }
 
@@ -69,7 +70,7 @@ func (d delegate) MergeRemoteState(b []byte, _ bool) {
 			n.fetcher.receiveDigest(g.origin, g.seq, now)
 		}
 		starting := now.Sub(n.started) < startupTime
-		n.replica.receive(s.facts, starting, now)
+		n.replica.receive(s.records, starting, now)
 		n.spreader.relaySets(news, starting)
 	})
 }
@@ -89,7 +90,7 @@ func (d delegate) NotifyAlive(node *memberlist.Node) error {
 		n.refusals.addOnce(refusedProtocol, "the member "+node.Name+" at "+addr.String())
 		return errRefused
 	}
-	if reason := n.catalog.allow.member(addr.Addr()); reason != "" || addr.Port() == 0 {
+	if reason := n.catalog.allow.memberRefusal(addr.Addr()); reason != "" || addr.Port() == 0 {
 		n.refusals.addOnce(refusedAddress, "the member "+node.Name+" at "+addr.String())
 		return errRefused
 	}
@@ -133,7 +134,7 @@ func (d delegate) AckPayload() []byte { return nil }
 func (d delegate) NotifyPingComplete(node *memberlist.Node, _ time.Duration, _ []byte) {
 	d.node.contacts.received(addrOf(node).Addr())
 	d.node.contacts.ownAddressWorks.Store(true)
-	d.node.forgotten.watchAgain(node.Name, addrOf(node), time.Now())
+	d.node.forgotten.unforget(node.Name, addrOf(node), time.Now())
 }
 
 // addrOf copies the address, since memberlist goes on changing the node.

@@ -28,7 +28,7 @@ func (n *Node) sendTo(member string, message []byte) error {
 	n.mu.Lock()
 	list, ended := n.list, n.ended
 	var to *memberlist.Node
-	if m := n.catalog.members[member]; m != nil && !n.catalog.replaced(m) && (m.Alive || n.membership.unconfirmed(m, time.Now())) {
+	if m := n.catalog.members[member]; m != nil && !n.catalog.isAddressTaken(m) && (m.Alive || n.membership.isUnconfirmed(m, time.Now())) {
 		to = &memberlist.Node{Name: m.Name, Addr: m.Addr.Addr().AsSlice(), Port: m.Addr.Port()}
 	}
 	n.mu.Unlock()

@@ -14,12 +14,12 @@ const (
 	originRequests = 8 // how many members request a set from its origin; the others ask each other
 )
 
-// fetcher requests the sets of which this node has received only a sequence number, and answers such requests from other members. Node.mu
-// guards it.
+// fetcher requests the sets of which this node has received only a sequence number, and answers such requests from other members. A set is
+// all announcements of one member, its origin. Node.mu guards the fetcher.
 type fetcher struct {
 	catalog *catalog
 	outbox  *outbox
-	wake    chan<- struct{} // It has requestMissing called.
+	wake    chan<- struct{} // Wakes Node.loop, which calls requestMissing.
 
 	missing map[string]*missingSet // By origin.
 }
@@ -55,7 +55,7 @@ func (f *fetcher) noteArrival(s *set) {
 	}
 }
 
-// requestMissing sends the requests that are due. It returns when to call it again, or zero if no set is missing.
+// requestMissing sends the requests that are due. It returns the time of the next request, or zero if no set is missing.
 func (f *fetcher) requestMissing(now time.Time) (next time.Time) {
 	var due []string
 	for origin, m := range f.missing {
@@ -104,13 +104,13 @@ func (f *fetcher) request(origins []string) {
 	}
 	for to, sets := range requests {
 		message := encodeRequest(request{f.catalog.own.origin, sets})
-		f.outbox.enqueue(send{to, func() [][]byte { return [][]byte{message} }})
+		f.outbox.enqueue(send{to: to, encode: func() [][]byte { return [][]byte{message} }})
 	}
 }
 
 // answer sends a live member the requested sets that are known here.
 func (f *fetcher) answer(r request) {
 	if f.catalog.alive(r.from) {
-		f.outbox.enqueue(send{r.from, func() [][]byte { return f.catalog.encodeNewerSets(r.have, time.Now()) }})
+		f.outbox.enqueue(send{to: r.from, encode: func() [][]byte { return f.catalog.encodeNewerSets(r.have, time.Now()) }})
 	}
 }

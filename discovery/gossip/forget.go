@@ -12,34 +12,37 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// KindForgotten is the kind of the records which say that a member is gone for good. The key is its address and its host, and the value is
-// its name. A record also covers earlier processes there, because a node that was away may know only one of those.
+// KindForgotten is the kind of the shared records that `mqedge forget` writes. Each says that a dead gossip member is gone for good.
+//
+// Each start of a process creates a new member, whose name is its host plus its start time. A record's key is the member's address and
+// host, and its value is the name. It also covers earlier processes with the same key, because a member that was offline may know only
+// one of those.
 const KindForgotten = "forgotten"
 
-// forgottenFor outlasts the memory of a node that has found the member dead much later than this one.
-const forgottenFor = 2 * memberMemory
+// forgottenLifetime is how long such a record lasts. It exceeds memberMemory, because other members may have noticed the death much later.
+const forgottenLifetime = 2 * memberMemory
 
 // ErrUnknownMember means that no member, dead or alive, has the given name or address.
 var ErrUnknownMember = errors.New("unknown gossip member")
 
-// forgottenMembers reads and ends the records of [KindForgotten]. It is safe for concurrent use.
+// forgottenMembers reads and deletes the records of [KindForgotten]. It is safe for concurrent use.
 type forgottenMembers struct {
 	store *records.Store
 	log   *slog.Logger
 }
 
-// Forget sets [Member].Forgotten on all nodes, and returns the members concerned. Which is a host, a full name, or an address with or without
-// its port. It may mean several members, such as the edge and the agent of one host; the live ones among them are left alone.
-func (n *Node) Forget(which string, now time.Time) ([]Member, error) {
-	gone, err := selectGone(n.Members(), which)
+// Forget sets [Member].Forgotten throughout the cluster, and returns the members concerned. The selector is a host, a full name, or an
+// address with or without its port. It may match several members, such as the edge and the agent of one host; live ones are skipped.
+func (n *Node) Forget(selector string, now time.Time) ([]Member, error) {
+	gone, err := selectGone(n.Members(), selector)
 	if err != nil {
 		return nil, err
 	}
 	for i, m := range gone {
-		if m.Forgotten { // Its record may name a later process, which this node has never seen.
+		if m.Forgotten { // The record may name a later process that this node has never seen. Rewriting it would stop covering that one.
 			continue
 		}
-		r := records.Record{Kind: KindForgotten, Key: forgottenKey(m.Name, m.Addr), Value: []byte(m.Name), Until: now.Add(forgottenFor)}
+		r := records.Record{Kind: KindForgotten, Key: forgottenKey(m.Name, m.Addr), Value: []byte(m.Name), Until: now.Add(forgottenLifetime)}
 		if _, err := n.o.Records.Write(r, now); err != nil {
 			return nil, err
 		}
@@ -49,15 +52,15 @@ func (n *Node) Forget(which string, now time.Time) ([]Member, error) {
 	return gone, nil
 }
 
-// selectGone returns the members to forget: of each host and address, the latest process. Those that have left are included, because a node
-// that was away at the time takes them for dead.
-func selectGone(members []Member, which string) (gone []Member, _ error) {
+// selectGone returns the members to forget: the latest matching process for each host and address. It includes members that left
+// gracefully, because a member that was offline at the time considers them dead.
+func selectGone(members []Member, selector string) (gone []Member, _ error) {
 	var alive *Member
 	seen := make(map[string]bool)
-	for _, m := range slices.Backward(members) { // The names of a host are in the order of their starts.
+	for _, m := range slices.Backward(members) { // Names sort by host and start time, so each host's latest process comes first.
 		key := forgottenKey(m.Name, m.Addr)
 		switch {
-		case !m.isCalled(which):
+		case !m.matches(selector):
 			continue
 		case m.Alive:
 			alive = &m
@@ -68,7 +71,7 @@ func selectGone(members []Member, which string) (gone []Member, _ error) {
 		}
 		seen[key] = true
 	}
-	if alive != nil { // Otherwise a live member would be accepted once it has been restarted.
+	if alive != nil { // Forgetting a live member must fail, even if an earlier process of it has left and also matches.
 		gone = slices.DeleteFunc(gone, func(m Member) bool { return m.Left })
 	}
 	switch {
@@ -77,11 +80,11 @@ func selectGone(members []Member, which string) (gone []Member, _ error) {
 	case alive != nil:
 		return nil, fmt.Errorf("gossip member %s (%s) is alive: only a member that mqedge members lists as silent can be forgotten", alive.Host, alive.Addr)
 	}
-	return nil, fmt.Errorf("%w %.80q: see mqedge members, and give the command to an edge or agent that lists it", ErrUnknownMember, which)
+	return nil, fmt.Errorf("%w %.80q: see mqedge members, and give the command to an edge or agent that lists it", ErrUnknownMember, selector)
 }
 
-func (m Member) isCalled(text string) bool {
-	return slices.Contains([]string{m.Host, m.Name, m.Addr.String(), m.Addr.Addr().String()}, text)
+func (m Member) matches(selector string) bool {
+	return slices.Contains([]string{m.Host, m.Name, m.Addr.String(), m.Addr.Addr().String()}, selector)
 }
 
 func forgottenKey(name string, addr netip.AddrPort) string {
@@ -89,15 +92,16 @@ func forgottenKey(name string, addr netip.AddrPort) string {
 	return addr.String() + " " + host
 }
 
-// covers reports whether a record covers a member.
+// covers reports whether a record declares a member forgotten.
 func (f *forgottenMembers) covers(name string, addr netip.AddrPort, now time.Time) bool {
-	r, found := f.store.Get(KindForgotten, forgottenKey(name, addr), false, now)
+	const local = false
+	r, found := f.store.Get(KindForgotten, forgottenKey(name, addr), local, now)
 	return found && r.Applies(now) && !startOf(name).After(startOf(string(r.Value)))
 }
 
-// watchAgain ends the record that covers a member which is certainly alive: it has responded to a probe, or it is this node. A report that
-// it has joined is not enough, because a node that was suspended spreads such reports about members that have died since.
-func (f *forgottenMembers) watchAgain(name string, addr netip.AddrPort, now time.Time) {
+// unforget deletes the record that covers a member. The member must certainly be alive: it has responded to a probe, or it is this process.
+// A report that it has joined is not enough, because a process that was suspended spreads such reports about members that have died since.
+func (f *forgottenMembers) unforget(name string, addr netip.AddrPort, now time.Time) {
 	if !f.covers(name, addr, now) {
 		return
 	}
@@ -106,8 +110,9 @@ func (f *forgottenMembers) watchAgain(name string, addr netip.AddrPort, now time
 	f.log.Info("forgotten gossip member is back", "name", name, "address", addr)
 }
 
-// joinsOnlyForgotten reports whether all other addresses of gossip.join are those of forgotten members, so that it is no failure to be alone.
-// That requires that the node remembers its members, or is itself one of those to join. Otherwise it may have lost its only way to the others.
+// joinsOnlyForgotten reports whether all other addresses in gossip.join belong to forgotten members, so that being alone is no failure.
+// A process that knows no members cannot tell whether there are others, so the result is then false. The exception is a process that is
+// in gossip.join itself, where the others would find it.
 func (ms *membership) joinsOnlyForgotten(joinAddrs []netip.AddrPort, now time.Time) bool {
 	mayMissOthers := len(ms.catalog.members) == 0 && !slices.Contains(joinAddrs, ms.catalog.ownAddr)
 	if len(joinAddrs) == 0 || mayMissOthers {
@@ -115,8 +120,9 @@ func (ms *membership) joinsOnlyForgotten(joinAddrs []netip.AddrPort, now time.Ti
 	}
 	forgotten := ms.forgotten.store.List(KindForgotten, now)
 	for _, addr := range joinAddrs {
-		covers := func(r records.Record) bool { return r.Applies(now) && strings.HasPrefix(r.Key, addr.String()+" ") }
-		if addr != ms.catalog.ownAddr && !slices.ContainsFunc(forgotten, covers) {
+		// gossip.join does not name members, so a record for any host and start time counts.
+		isForAddr := func(r records.Record) bool { return r.Applies(now) && strings.HasPrefix(r.Key, addr.String()+" ") }
+		if addr != ms.catalog.ownAddr && !slices.ContainsFunc(forgotten, isForAddr) {
 			return false
 		}
 	}

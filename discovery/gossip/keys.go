@@ -38,9 +38,9 @@ func parseKeys(data []byte) ([][]byte, error) {
 
 // useKeys replaces the keys of the ring. The first key encrypts.
 //
-// memberlist reads a slice that Keyring.RemoveKey changes in place, unless it removes the last key. UseKey creates a new slice and moves its
-// key to the front. So all keys that stay are moved to the front, in reverse order, and the others are removed from the end. For a moment,
-// another of the new keys may encrypt.
+// The order avoids a data race: memberlist reads the slice of keys without a lock, and Keyring.RemoveKey shifts that slice in place for any
+// key but the last. UseKey creates a new slice with its key at the front. So the new keys are moved to the front, in reverse order, and the
+// others are removed from the end. For a moment, another of the new keys may encrypt.
 func useKeys(ring *memberlist.Keyring, keys [][]byte) error {
 	for _, key := range keys {
 		if err := ring.AddKey(key); err != nil {
@@ -52,11 +52,11 @@ func useKeys(ring *memberlist.Keyring, keys [][]byte) error {
 			return err
 		}
 	}
-	stay := func(key []byte) bool {
+	isNewKey := func(key []byte) bool {
 		return slices.ContainsFunc(keys, func(k []byte) bool { return bytes.Equal(k, key) })
 	}
 	for _, key := range slices.Backward(slices.Clone(ring.GetKeys())) {
-		if stay(key) {
+		if isNewKey(key) {
 			break
 		}
 		if err := ring.RemoveKey(key); err != nil {

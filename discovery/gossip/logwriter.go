@@ -16,12 +16,12 @@ const warnInterval = 10 * time.Second
 type logWriter struct {
 	node *Node
 
-	mu       sync.Mutex
-	warned   time.Time
-	withheld int
+	mu          sync.Mutex
+	lastWarning time.Time
+	suppressed  int
 }
 
-// rejections are parts of lines which mean that memberlist refused a message.
+// rejections are substrings of the lines which mean that memberlist refused a message. Some omit a letter whose case may vary.
 var rejections = []struct{ part, reason string }{
 	{"unacceptable label", refusedLabel},
 	{"label header", refusedMalformed}, // or empty, from a port scan or a health check
@@ -38,8 +38,8 @@ var rejections = []struct{ part, reason string }{
 	{"larger than limit", refusedMalformed},
 }
 
-// expected are complaints about things that the node causes itself or handles elsewhere.
-var expected = []string{
+// expectedWarnings are complaints about things that the node causes itself or handles elsewhere.
+var expectedWarnings = []string{
 	"ignoring alive message", // refused by NotifyAlive, which counts
 	"ping for unexpected node",
 	"Refuting an alive message",
@@ -60,7 +60,7 @@ func (w *logWriter) Write(line []byte) (int, error) {
 				return len(line), nil
 			}
 		}
-		for _, part := range expected {
+		for _, part := range expectedWarnings {
 			if strings.Contains(text, part) {
 				level = slog.LevelDebug
 			}
@@ -69,12 +69,12 @@ func (w *logWriter) Write(line []byte) (int, error) {
 	if level >= slog.LevelWarn {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if time.Since(w.warned) < warnInterval {
-			w.withheld++
+		if time.Since(w.lastWarning) < warnInterval {
+			w.suppressed++
 			return len(line), nil
 		}
-		w.node.log.Warn("gossip: "+text, "withheld", w.withheld)
-		w.warned, w.withheld = time.Now(), 0
+		w.node.log.Warn("gossip: "+text, "withheld", w.suppressed)
+		w.lastWarning, w.suppressed = time.Now(), 0
 		return len(line), nil
 	}
 	if w.node.log.Enabled(context.Background(), slog.LevelDebug) {

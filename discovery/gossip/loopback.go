@@ -14,22 +14,25 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-// A loopback address means something else on each host. Once a node has had contact with another host, a new member with such an address
-// is therefore foreign until it responds there. A probe names its recipient, so another member at the same address does not respond to it.
+// A misconfigured gossip member on another host may advertise a loopback address. Such a member is called foreign. Its loopback endpoints
+// are refused, because they would lead to this host instead of its own.
+//
+// Once this node (the local member) has had contact with another host, it presumes every new member with a loopback address to be foreign,
+// until the member responds to probes on this host's loopback. A probe names its recipient, so no other member at that address responds.
 
 const (
 	// locateInterval is the pause before live foreign members are probed again.
 	locateInterval = time.Second
-	// locateProbes is how many probes in a row a member must respond to. One is no proof: the responses to a foreign member's own probes
-	// end up on this host's loopback, about one a second, and memberlist tells responses apart only by a counter.
+	// locateProbes is how many probes in a row a member must respond to. A single response may be a stray one: responses to a foreign
+	// member's own probes end up on this host's loopback, about one a second, and memberlist matches them to probes only by a counter.
 	locateProbes = 5
 )
 
 // LoopbackRemedy says what to do on a host whose members advertise a loopback address to other hosts.
 const LoopbackRemedy = "set gossip.advertise to the address at which other hosts reach it, in the file of each edge and agent, and reload them"
 
-// locate probes the live foreign members on this host's loopback, until ctx ends.
-func (n *Node) locate(ctx context.Context) {
+// locateForeign probes the live foreign members on this host's loopback, until ctx ends.
+func (n *Node) locateForeign(ctx context.Context) {
 	var again <-chan time.Time
 	for {
 		select {
@@ -105,10 +108,10 @@ func (o Options) peerAddresses(members []Member) (ips []netip.Addr) {
 	return ips
 }
 
-// hasLeftLoopback reports whether e is a loopback endpoint of a dead member, whose host now announces the same port at another address.
-// That is the result of setting gossip.advertise. The old address still works, so it would never expire. It stays in use if the new one is
-// down, because the server may listen only on loopback.
-func (e mergedEndpoint) hasLeftLoopback(all map[netip.AddrPort]mergedEndpoint) bool {
+// movedOffLoopback reports whether e is a loopback endpoint of a dead member whose host now announces the same port at another address, as
+// after an operator has set gossip.advertise. The caller then drops e, which still works and so would never expire. The result is false
+// while the new address is down, because the server may listen only on loopback.
+func (e mergedEndpoint) movedOffLoopback(all map[netip.AddrPort]mergedEndpoint) bool {
 	if e.State != Suspected || !e.addr.Addr().IsLoopback() {
 		return false
 	}

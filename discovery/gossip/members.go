@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// confirmTimeout is how long a node that has begun to run waits for a sign of life from the members that it restored.
+// confirmTimeout is how long a node that has begun to run waits for a sign of life from the members in its saved state.
 const confirmTimeout = 15 * time.Second
 
-// Member is a node of the cluster.
+// Member is an edge or agent in the gossip cluster.
 type Member struct {
 	Name  string         `json:"name"` // unique: it has the time of start in it
 	Host  string         `json:"host"` // the name without what makes it unique
@@ -29,8 +29,8 @@ type Member struct {
 	// Replaced is true if a newer member has taken the address, after an upgrade or a restart, or if the host has come back at another address.
 	// Left is then true as well.
 	Replaced bool `json:"-"`
-	// NeverResponded is true if the member has come back after it was found dead, although this node has never had contact with the IP
-	// address that it advertises. A member behind NAT keeps coming back through its own connections, so Alive may be true or false meanwhile.
+	// NeverResponded is true if this node has never had contact with the member's advertised IP address, although the member has rejoined
+	// after it was found dead. A member behind NAT keeps rejoining through its own connections, so Alive may be true or false meanwhile.
 	NeverResponded bool `json:"-"`
 	// Foreign is true if the member advertises a loopback address, and seems to be on another host. Its loopback endpoints are refused.
 	Foreign bool `json:"-"`

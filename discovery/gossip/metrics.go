@@ -13,7 +13,7 @@ var (
 		"Endpoints that gossip members announce, by service. An endpoint that two members announce counts twice.", []string{"service"}, nil)
 	suspectedDesc = prometheus.NewDesc("mqedge_gossip_suspected",
 		"Endpoints that are still in use, although every gossip member that announced them is dead or unreachable.", []string{"service"}, nil)
-	factsDesc = prometheus.NewDesc("mqedge_gossip_facts",
+	recordsDesc = prometheus.NewDesc("mqedge_gossip_facts",
 		"Records that the gossip members share with each other, such as drains and health reports, by kind.", []string{"kind"}, nil)
 	refusedDesc = prometheus.NewDesc("mqedge_gossip_refused_total",
 		"Gossip data from other members that this member refused, by reason, such as a wrong key.", []string{"reason"}, nil)
@@ -26,15 +26,14 @@ type collector struct {
 	kinds []string
 }
 
-// NewCollector returns a collector over the node that the function returns at the
-// time of each scrape, if any. Facts are counted by these kinds, and others as one
-// kind: members may invent any number of them.
+// NewCollector returns a collector that calls node at each scrape, and reports nothing if the result is nil. Shared records are counted by
+// the given kinds. All other kinds count as "other", because members may invent any number of them.
 func NewCollector(node func() *Node, kinds ...string) prometheus.Collector {
 	return collector{node, kinds}
 }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{membersDesc, announcementsDesc, suspectedDesc, factsDesc, refusedDesc, bytesDesc} {
+	for _, d := range []*prometheus.Desc{membersDesc, announcementsDesc, suspectedDesc, recordsDesc, refusedDesc, bytesDesc} {
 		out <- d
 	}
 }
@@ -53,7 +52,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(suspectedDesc, prometheus.GaugeValue, float64(n), service)
 	}
 	for kind, n := range c.byKind(s.Facts) {
-		out <- prometheus.MustNewConstMetric(factsDesc, prometheus.GaugeValue, float64(n), kind)
+		out <- prometheus.MustNewConstMetric(recordsDesc, prometheus.GaugeValue, float64(n), kind)
 	}
 	for reason, n := range s.Refused {
 		out <- prometheus.MustNewConstMetric(refusedDesc, prometheus.CounterValue, float64(n), reason)
@@ -62,12 +61,12 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(bytesDesc, prometheus.CounterValue, float64(s.BytesOut), "out")
 }
 
-func (c collector) byKind(facts map[string]int) map[string]int {
+func (c collector) byKind(counts map[string]int) map[string]int {
 	out := make(map[string]int)
 	for _, kind := range c.kinds {
 		out[kind] = 0
 	}
-	for kind, n := range facts {
+	for kind, n := range counts {
 		if !slices.Contains(c.kinds, kind) {
 			kind = "other"
 		}

@@ -28,7 +28,7 @@ func TestADeadMemberIsReplacedOnlyByItsHostAtAnotherAddress(t *testing.T) {
 	} {
 		c.other.Alive = true
 		members := []Member{member("host1", "10.0.0.1:7946", -24*time.Hour), c.other}
-		markMoved(members)
+		markMovedHosts(members)
 		if dead := members[0]; dead.Replaced != c.replaced || dead.Left != c.replaced {
 			t.Errorf("%s: the dead member is %+v", situation, dead)
 		}

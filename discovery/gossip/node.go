@@ -20,8 +20,8 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// Node is this process as a member of the cluster. Its methods may be called concurrently and, unless documented otherwise, before Run.
-// The package documentation describes its parts.
+// Node is this process as a member of the gossip cluster. Its methods may be called concurrently and, unless documented otherwise, before
+// Run. The package documentation describes its parts.
 type Node struct {
 	o       Options
 	name    string
@@ -46,7 +46,7 @@ type Node struct {
 	listening sync.Mutex // It guards transport, and serialises the changes that Reload makes to ring. Take it before mu.
 	transport *transport // Listen sets it once, so Run reads it without the lock.
 
-	// mu guards the fields below. These parts share one lock, because a message or a turn of the loop changes several of them in one step.
+	// mu guards the fields below. These parts share one lock, because a message or a call of runDue changes several of them in one step.
 	// Only Node and its delegates take it. It is never held while memberlist is called, because memberlist's callbacks take it.
 	mu         sync.Mutex
 	catalog    *catalog
@@ -112,7 +112,7 @@ func New(o Options) (*Node, error) {
 		return nil, fmt.Errorf("gossip.key_file: required because gossip.bind %s can be reached from other hosts; create a file with `mqedge keygen` and copy it to every host", o.Bind)
 	}
 	n.catalog = newCatalog(n.name, o.Allow, o.SuspectLimit, n.refusals)
-	n.catalog.observer = o.Observe
+	n.catalog.isObserver = o.Observe
 	if o.Records == nil {
 		n.o.Records = records.New(n.name)
 	}
@@ -120,7 +120,7 @@ func New(o Options) (*Node, error) {
 	n.forgotten = &forgottenMembers{store: n.o.Records, log: n.log}
 	n.membership = &membership{
 		catalog: n.catalog, contacts: n.contacts, forgotten: n.forgotten, schedule: n.schedule, log: n.log, onGone: n.o.MemberGone,
-		started: n.started, foreignJoined: make(chan struct{}, 1),
+		createdAt: n.started, foreignJoined: make(chan struct{}, 1),
 	}
 	n.inbox = &inbox{receive: o.Receive, refusals: n.refusals, queue: make(chan direct, maxInbox)}
 	n.outbox = newOutbox(n.membership.aliveCount.Load)
@@ -130,7 +130,8 @@ func New(o Options) (*Node, error) {
 	n.spreader = &spreader{catalog: n.catalog, outbox: n.outbox, schedule: n.schedule, fetcher: n.fetcher, relayed: make(map[string]uint64)}
 	n.joiner = &joiner{o: n.o, aliveCount: n.membership.aliveCount.Load, joined: make(chan struct{})}
 	n.snapshots = &snapshots{label: o.Label, catalog: n.catalog, membership: n.membership, replica: n.replica}
-	n.stateFile = &stateFile{path: o.StateFile, inherited: o.Predecessor.Known, log: n.log}
+	handoverState := o.Predecessor.Known
+	n.stateFile = &stateFile{path: o.StateFile, inherited: handoverState, log: n.log}
 	return n, nil
 }
 

@@ -17,11 +17,12 @@ import (
 // observeInterval is how often an observer fetches the state of the cluster.
 const observeInterval = time.Second
 
-// Observes reports whether the node is only an observer. See [Options].Observe.
+// Observes reports whether the node is only an observer. An observer needs the endpoints while another process, such as a predecessor that
+// is shutting down, still has the gossip port. So it polls the cluster's state without becoming a member. See [Options].Observe.
 func (n *Node) Observes() bool { return n.o.Observe }
 
-// observe is Run for an observer. It uses the exchange of states that begins a join, which members of every version serve. A membership at
-// another port would not do: firewalls keep the others from reaching that, so they would report a dead member.
+// observe is Run for an observer. It polls with the state exchange that begins a join, which members of every version serve. Joining from
+// another port is no alternative: firewalls would block that port, so the other members would report this one as dead.
 func (n *Node) observe(ctx context.Context) error {
 	n.begin(time.Now())
 	c, d := n.config(), observerDelegate{delegate{n}}
@@ -31,40 +32,40 @@ func (n *Node) observe(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("gossip: %w", err)
 	}
-	holder := n.bind
-	if holder.Addr().IsUnspecified() {
-		holder = n.Addr()
+	portOwner := n.bind
+	if portOwner.Addr().IsUnspecified() {
+		portOwner = n.Addr()
 	}
 	fetch := func(from netip.AddrPort) error {
 		if _, err := list.Join([]string{from.String()}); err != nil {
 			return joinError(from, err)
 		}
-		n.whileRunning(n.views.refresh) // Clients are about to be served, so the endpoints do not wait for a batch.
+		n.whileRunning(n.views.refresh) // Clients are about to be served, so update the endpoints now, not after batchInterval.
 		return nil
 	}
 	var fetching sync.WaitGroup
 	defer fetching.Wait()
-	fetching.Go(func() { n.joiner.poll(ctx, holder, fetch) })
+	fetching.Go(func() { n.joiner.poll(ctx, portOwner, fetch) })
 	n.loop(ctx, nil)
 	return list.Shutdown()
 }
 
 // poll is what an observer does instead of rejoin. It fetches the state of the cluster at once, and then regularly until ctx ends.
-func (j *joiner) poll(ctx context.Context, holder netip.AddrPort, fetch func(from netip.AddrPort) error) {
-	j.result.Set(j.fetchState(ctx, holder, fetch))
+func (j *joiner) poll(ctx context.Context, portOwner netip.AddrPort, fetch func(from netip.AddrPort) error) {
+	j.result.Set(j.fetchState(ctx, portOwner, fetch))
 	close(j.joined)
 	for beat.Sleep(ctx, observeInterval) {
-		j.result.Set(j.fetchState(ctx, holder, fetch))
+		j.result.Set(j.fetchState(ctx, portOwner, fetch))
 	}
 }
 
-// fetchState gets the state of holder, the process that has this node's address, or else that of the first configured member that responds.
-func (j *joiner) fetchState(ctx context.Context, holder netip.AddrPort, fetch func(from netip.AddrPort) error) error {
-	err := fetch(holder)
+// fetchState fetches the state from the process that has this node's port, or else from the first member in gossip.join that responds.
+func (j *joiner) fetchState(ctx context.Context, portOwner netip.AddrPort, fetch func(from netip.AddrPort) error) error {
+	err := fetch(portOwner)
 	if err == nil {
 		return nil
 	}
-	others, _ := j.resolveJoin(ctx) // The error about the holder is more useful.
+	others, _ := j.resolveJoin(ctx) // The error about portOwner is more useful.
 	for _, other := range others {
 		if fetch(other) == nil {
 			return nil
@@ -73,7 +74,7 @@ func (j *joiner) fetchState(ctx context.Context, holder netip.AddrPort, fetch fu
 	return err
 }
 
-// observerDelegate takes the state of a member, and tells it nothing.
+// observerDelegate receives a member's state, and sends none in return.
 type observerDelegate struct{ delegate }
 
 func (observerDelegate) LocalState(bool) []byte { return nil }

@@ -13,23 +13,25 @@ import (
 	"github.com/mqedge/mqedge/internal/resolve"
 )
 
-// Options are the settings of a node. Only Bind is required.
+// Options are the settings of a [Node], the local gossip member. Only Bind is required.
 type Options struct {
-	Name      string // of this host, for people; empty means the host name. The time of start is added to it.
+	Name      string // This host's display name; empty means the host name. The start time is appended.
 	Bind      string // IP:port for both TCP and UDP; port 0 takes a free one
-	Advertise string // host or host:port that others use; empty means Bind, or the address that routes to the others use
+	Advertise string // host or host:port that others use; empty means Bind or, for a wildcard, the source address towards them
 
 	Join    []string // host:port of some members; names are resolved again at every attempt
 	KeyFile string   // base64 keys, one a line: the first encrypts, all decrypt. Needed unless all is on loopback.
 	Label   string   // keeps clusters apart that share a network; up to 255 bytes
 	Allow   []netip.Prefix
 
-	StateFile    string        // keeps the known endpoints over a restart; empty means none
-	SuspectLimit time.Duration // how long a suspected endpoint stays if others are present; 0 means 10 minutes
+	StateFile string // keeps the known endpoints over a restart; empty means none
+
+	// SuspectLimit is how long an endpoint whose announcers are all dead stays in use, if live members announce others. 0 means 10 minutes.
+	SuspectLimit time.Duration
 
 	// Records is the store whose shared records the node sends and receives. It may outlive the node. Nil means a store of its own.
 	Records *records.Store
-	// Admit decides what the store gets of a record that a member or the previous process has sent: the record that it returns, if ok. It is
+	// Admit filters the records that a member or the previous process has sent: the store gets the returned record, if ok. Admit is
 	// called with a lock held, and must not call the node. Nil admits all records unchanged.
 	Admit func(records.Record) (r records.Record, ok bool)
 	// Receive is called with the payloads that other members pass to [Node.Send], one call at a time and with no lock held. It owns the
@@ -41,8 +43,9 @@ type Options struct {
 
 	Predecessor Predecessor // the node that this one replaces; zero means none
 
-	// Observe is for the time during which another process has Bind. The node opens no port, and is no member: it regularly fetches that
-	// process's endpoints and records. Its own announcements and records stay local, and it does not write StateFile.
+	// Observe is set while another process, such as one that is still shutting down, listens on Bind. The node opens no port, and is no
+	// member: it regularly fetches that process's endpoints and records. Its own announcements and records stay local, and it does not
+	// write StateFile.
 	Observe bool
 
 	Log *slog.Logger // nil means none

@@ -20,7 +20,7 @@ type outbox struct {
 	dropped    atomic.Uint64                    // The sends that did not fit into the queue.
 }
 
-// send is a series of messages to one member. They are encoded just before they are sent, so that they contain the newest sets.
+// send is a series of messages to one member. They are encoded just before they are sent, so that they contain the newest announcements.
 type send struct {
 	to     string
 	encode func() [][]byte // It is called with Node.mu held.
@@ -51,10 +51,10 @@ func newOutbox(aliveCount func() int64) *outbox {
 	return &outbox{broadcasts: broadcasts, sends: make(chan send, sendQueue)}
 }
 
-// broadcastDelta queues a change of a set for all members, in place of an earlier change of that set. Unless sent is nil, it is closed when
-// the message leaves the queue.
+// broadcastDelta queues a change of origin's announcements for all members, in place of an earlier one. Unless sent is nil, it is closed
+// when the message leaves the queue.
 func (o *outbox) broadcastDelta(origin string, message []byte, sent chan struct{}) {
-	o.broadcast(&broadcast{"set " + origin, message, sent})
+	o.broadcast(&broadcast{name: "set " + origin, message: message, sent: sent})
 }
 
 func (o *outbox) broadcast(b memberlist.NamedBroadcast) {

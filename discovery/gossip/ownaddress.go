@@ -18,16 +18,17 @@ import (
 // externalTargets are addresses reserved for documentation, which only a default route leads to.
 var externalTargets = []string{"192.0.2.1:9", "[2001:db8::1]:9"}
 
-// ownAddress returns the address at which others reach this host: the source address of a route to a member, or else of the default route,
-// or else the only address of this host. Addresses outside gossip.allow are ignored.
+// ownAddress guesses the address to advertise to other gossip members when none is configured: the source address of a route to a member,
+// or else of the default route, or else the only address of this host. Addresses outside gossip.allow are ignored.
 func (o Options) ownAddress(ctx context.Context, only4 bool) (netip.Addr, error) {
+	isAllowed := func(ip netip.Addr) bool { return allowList(o.Allow).memberRefusal(ip) == "" }
 	var refused netip.Addr
-	for target := range o.targets(ctx, only4) {
+	for target := range o.routeTargets(ctx, only4) {
 		ip, err := sourceAddress(ctx, target, only4)
 		if err != nil {
 			continue // there is no route
 		}
-		if allowList(o.Allow).member(ip) == "" {
+		if isAllowed(ip) {
 			return ip, nil
 		}
 		refused = ip
@@ -36,7 +37,7 @@ func (o Options) ownAddress(ctx context.Context, only4 bool) (netip.Addr, error)
 	if err != nil {
 		return netip.Addr{}, fmt.Errorf("gossip.advertise: cannot determine the address at which other members reach this host: %w; set gossip.advertise", err)
 	}
-	allowed := slices.DeleteFunc(slices.Clone(all), func(a interfaceAddress) bool { return allowList(o.Allow).member(a.ip) != "" })
+	allowed := slices.DeleteFunc(slices.Clone(all), func(a interfaceAddress) bool { return !isAllowed(a.ip) })
 	ip, err := singleAddress(allowed, only4)
 	if errors.Is(err, errNoAddress) && refused.IsValid() {
 		return refused, nil // the caller reports that it is not allowed
@@ -44,8 +45,8 @@ func (o Options) ownAddress(ctx context.Context, only4 bool) (netip.Addr, error)
 	return ip, err
 }
 
-// targets returns addresses to which others are likely to have the same route.
-func (o Options) targets(ctx context.Context, only4 bool) iter.Seq[string] {
+// routeTargets yields destinations whose route probably also leads to the other members: those in gossip.join, then externalTargets.
+func (o Options) routeTargets(ctx context.Context, only4 bool) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, join := range o.Join {
 			host, port, err := net.SplitHostPort(join)
@@ -56,10 +57,11 @@ func (o Options) targets(ctx context.Context, only4 bool) iter.Seq[string] {
 			if err != nil || len(ips) == 0 {
 				continue
 			}
-			ip := preferred(ips, only4)
-			_, notName := netip.ParseAddr(host)
-			if ip.IsLoopback() && notName != nil && host != "localhost" {
-				continue // the name of this host, which /etc/hosts may have on loopback
+			ip := preferredAddr(ips, only4)
+			_, err = netip.ParseAddr(host)
+			isHostName := err != nil
+			if ip.IsLoopback() && isHostName && host != "localhost" {
+				continue // This is the host's own name, which /etc/hosts may map to loopback.
 			}
 			if !yield(net.JoinHostPort(ip.String(), port)) {
 				return
@@ -90,7 +92,7 @@ func sourceAddress(ctx context.Context, target string, only4 bool) (netip.Addr, 
 
 // interfaceAddress is an address of a network interface.
 type interfaceAddress struct {
-	name string // of the interface
+	name string // Such as eth0.
 	ip   netip.Addr
 }
 
@@ -121,31 +123,31 @@ var localBridges = regexp.MustCompile(`^(docker|podman|cni-podman|virbr|lxcbr|lx
 
 var errNoAddress = errors.New("gossip.advertise: this host has no address that other hosts can reach: bring up its network, or set gossip.advertise")
 
-// singleAddress returns the address of the only interface that leads to other hosts. If that has several, the first one counts, as in the
-// kernel; IPv4 is preferred to IPv6.
+// singleAddress returns the address of the only interface that leads to other hosts. If the interface has several, the first one counts,
+// as in the kernel. IPv4 is preferred to IPv6.
 func singleAddress(all []interfaceAddress, only4 bool) (netip.Addr, error) {
-	var four, six, inside []interfaceAddress
+	var ipv4, ipv6, bridges []interfaceAddress
 	for _, a := range all {
-		of := &six
+		group := &ipv6
 		switch {
 		case localBridges.MatchString(a.name):
-			of = &inside
+			group = &bridges
 		case a.ip.Is4():
-			of = &four
+			group = &ipv4
 		}
-		if !slices.ContainsFunc(*of, func(b interfaceAddress) bool { return a.name == b.name }) {
-			*of = append(*of, a)
+		if !slices.ContainsFunc(*group, func(b interfaceAddress) bool { return a.name == b.name }) {
+			*group = append(*group, a)
 		}
 	}
-	candidates := four
+	candidates := ipv4
 	switch {
-	case len(four) > 0:
-	case only4 && len(six) > 0:
+	case len(ipv4) > 0:
+	case only4 && len(ipv6) > 0:
 		return netip.Addr{}, errors.New("gossip.bind: this host has only IPv6 addresses: set gossip.bind to an IPv6 address, such as [::]:7946")
-	case len(six) > 0:
-		candidates = six
+	case len(ipv6) > 0:
+		candidates = ipv6
 	default:
-		candidates = slices.DeleteFunc(inside, func(a interfaceAddress) bool { return only4 && !a.ip.Is4() })
+		candidates = slices.DeleteFunc(bridges, func(a interfaceAddress) bool { return only4 && !a.ip.Is4() })
 	}
 	switch len(candidates) {
 	case 0:

@@ -47,7 +47,7 @@ func TestTheWayToAMemberTellsTheAddressUnlessItIsThisHostsOwnName(t *testing.T) 
 		return []netip.Addr{netip.MustParseAddr(names[host])}, nil
 	}
 	var got []string
-	for target := range o.targets(t.Context(), true) {
+	for target := range o.routeTargets(t.Context(), true) {
 		got = append(got, target)
 	}
 	if want := "10.0.0.2:7946 127.0.0.1:1 127.0.0.1:2 192.0.2.1:9"; !strings.HasPrefix(strings.Join(got, " "), want) {

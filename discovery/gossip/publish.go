@@ -2,7 +2,7 @@ package gossip
 
 import "time"
 
-// publisher changes this node's own set, and broadcasts each change. Node.mu guards it.
+// publisher changes this node's set, the endpoints that it announces, and broadcasts each change. Node.mu guards it.
 type publisher struct {
 	catalog  *catalog
 	outbox   *outbox
@@ -19,7 +19,7 @@ func (p *publisher) announce(announcements []Announcement, now time.Time) {
 }
 
 // publishIfDue publishes the pending announcements, but changes the set at most once in a batchInterval, because every change is a message
-// to all members. It returns when to call it again, or zero if nothing waits.
+// to all members. It returns the time for the next call, or zero if nothing waits.
 func (p *publisher) publishIfDue(now time.Time) time.Time {
 	if p.pending == nil {
 		return time.Time{}
@@ -31,12 +31,12 @@ func (p *publisher) publishIfDue(now time.Time) time.Time {
 	return time.Time{}
 }
 
-// publish makes the pending announcements the own set. After the node has left they are discarded, because they would undo the leave.
+// publish replaces the set with the pending announcements. After the node has left they are discarded, because they would undo the leave.
 func (p *publisher) publish(now time.Time) {
 	announcements := make(map[endpointKey]announcement, len(p.pending))
 	for _, a := range p.pending {
-		if o, err := a.resolve(p.catalog.ownAddr.Addr()); err == nil {
-			announcements[o.key()] = o
+		if resolved, err := a.resolve(p.catalog.ownAddr.Addr()); err == nil {
+			announcements[resolved.key()] = resolved
 		}
 	}
 	p.pending = nil
@@ -45,13 +45,14 @@ func (p *publisher) publish(now time.Time) {
 		return
 	}
 	p.catalog.markDirty(&own.set) // This includes the services that the update withdraws.
-	if !own.update(announcements, false) {
+	const left = false
+	if !own.update(announcements, left) {
 		return
 	}
 	p.published = now
 	p.catalog.markDirty(&own.set)
-	p.outbox.broadcastDelta(own.origin, own.delta(), nil)
-	p.schedule.noteChange(now, 0)
+	p.outbox.broadcastDelta(own.origin, own.encodeLatestDelta(), nil)
+	p.schedule.noteChange(now, immediately)
 }
 
 // leave withdraws all announcements at once and for good. The channel is closed when the broadcast has been sent often enough.
@@ -59,8 +60,9 @@ func (p *publisher) leave(now time.Time) <-chan struct{} {
 	sent := make(chan struct{})
 	own := &p.catalog.own
 	p.catalog.markDirty(&own.set)
-	own.update(nil, true)
-	p.outbox.broadcastDelta(own.origin, own.delta(), sent)
-	p.schedule.noteChange(now, 0)
+	const left = true
+	own.update(nil, left)
+	p.outbox.broadcastDelta(own.origin, own.encodeLatestDelta(), sent)
+	p.schedule.noteChange(now, immediately)
 	return sent
 }

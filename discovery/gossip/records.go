@@ -23,34 +23,34 @@ func (n *Node) relayRecords(now time.Time) {
 	}
 }
 
-// wireForm returns the facts that represent a record in messages and in the gossip state file. Both results are nil if there is nothing to
-// send.
+// wireForm returns the wire records that represent a record in messages and in the gossip state file. Both results are nil if there is
+// nothing to send.
 //
-// A record has two times: it applies until r.Until, and is remembered until r.Remembered, so that an older version cannot come back. A fact
-// has only one time to live, which released versions of mqedge read as the end of the record. So the second time travels in a second fact,
-// the shadow. For example, a record that applies for an hour and is remembered for a day becomes a fact that lives for an hour, and a
-// shadow that lives for a day.
+// A record has two times: it applies until r.Until, and is remembered until r.Remembered, so that an older version cannot come back. A wire
+// record has only one time to live, which older versions of mqedge read as the end of the record. So the second time travels in a second
+// wire record, the shadow. For example, a record that applies for an hour and is remembered for a day becomes a primary that lives for an
+// hour, and a shadow that lives for a day.
 //
 // The shadow is a deletion whose version comes immediately before the record's version. It therefore defeats every older version that the
 // record replaced, but never the record itself, which other members may have prolonged. A deletion with a later version would end those
-// members' copies of the record. A deletion with the same version would prolong the record in released versions of mqedge.
-func wireForm(r records.Record, now time.Time) (fact, shadow *wireFact) {
+// members' copies of the record. A deletion with the same version would prolong the record in older versions of mqedge.
+func wireForm(r records.Record, now time.Time) (primary, shadow *wireRecord) {
 	remembered := min(r.Remembered.Sub(now), records.MaxSharedLifetime)
 	if r.Local || remembered < time.Millisecond {
 		return nil, nil
 	}
-	w := wireFact{kind: r.Kind, key: r.Key, value: r.Value, owner: r.Owner, stamp: r.Stamp, deleted: r.Deleted, secret: r.Secret}
+	w := wireRecord{kind: r.Kind, key: r.Key, value: r.Value, owner: r.Owner, stamp: r.Stamp, deleted: r.Deleted, secret: r.Secret}
 	if r.Deleted {
 		w.ttl = remembered
 		return &w, nil
 	}
 	if w.ttl = min(r.Until.Sub(now), records.MaxSharedLifetime); w.ttl >= time.Millisecond {
-		fact = &w
+		primary = &w
 	}
 	if owner := ownerBefore(r.Owner); owner != "" && remembered > w.ttl {
-		shadow = &wireFact{kind: r.Kind, key: r.Key, owner: owner, stamp: r.Stamp, ttl: remembered, deleted: true, secret: r.Secret}
+		shadow = &wireRecord{kind: r.Kind, key: r.Key, owner: owner, stamp: r.Stamp, ttl: remembered, deleted: true, secret: r.Secret}
 	}
-	return fact, shadow
+	return primary, shadow
 }
 
 // ownerBefore returns a name that sorts immediately before a member's name, so that no other member's name lies between the two. It drops
@@ -60,16 +60,16 @@ func ownerBefore(owner string) string {
 	return string(runes[:max(len(runes)-1, 0)])
 }
 
-// toFacts returns the wire form of a list of records. It skips local records, and skips secret records unless secrets is set.
+// toWireRecords returns the wire form of a list of records. It skips local records, and skips secret records unless withSecrets is set.
 //
-// Records that still apply come first, because ended records could fill the store of a released version of mqedge before the others arrive.
-// If one message cannot hold all facts, toFacts first omits the shadows of the records that apply, and then the ended records that would be
+// Records that still apply come first, because ended records could fill the store of an older mqedge version before the others arrive.
+// If one message cannot hold everything, the shadows of the records that apply are omitted first, and then the ended records that would be
 // forgotten soonest.
-func toFacts(list []records.Record, now time.Time, secrets bool) []wireFact {
+func toWireRecords(list []records.Record, now time.Time, withSecrets bool) []wireRecord {
 	var applying, ended []records.Record
 	for _, r := range list {
 		switch {
-		case r.Local, r.Secret && !secrets:
+		case r.Local, r.Secret && !withSecrets:
 		case r.Applies(now):
 			applying = append(applying, r)
 		default:
@@ -78,28 +78,28 @@ func toFacts(list []records.Record, now time.Time, secrets bool) []wireFact {
 	}
 	slices.SortStableFunc(ended, func(a, b records.Record) int { return b.Remembered.Compare(a.Remembered) })
 	list = append(applying, ended...)
-	list = list[:min(len(list), maxFacts)]
-	facts, spare := make([]wireFact, 0, len(list)), maxFacts-len(list)
+	list = list[:min(len(list), maxRecords)]
+	wireRecords, spareSlots := make([]wireRecord, 0, len(list)), maxRecords-len(list)
 	for _, r := range list {
-		fact, shadow := wireForm(r, now)
-		if fact != nil {
-			facts = append(facts, *fact)
+		primary, shadow := wireForm(r, now)
+		if primary != nil {
+			wireRecords = append(wireRecords, *primary)
 		}
-		if shadow == nil || fact != nil && spare <= 0 {
+		if shadow == nil || primary != nil && spareSlots <= 0 {
 			continue
 		}
-		if facts = append(facts, *shadow); fact != nil {
-			spare--
+		if wireRecords = append(wireRecords, *shadow); primary != nil {
+			spareSlots--
 		}
 	}
-	return facts
+	return wireRecords
 }
 
-// toRecords is the inverse of toFacts. It joins a fact and the shadow that follows it into one record. A shadow without its fact becomes an
-// ordinary deletion.
-func toRecords(facts []wireFact, now time.Time) []records.Record {
-	list := make([]records.Record, 0, len(facts))
-	for _, w := range facts {
+// fromWireRecords is the inverse of toWireRecords. It joins a primary and the shadow that follows it into one record. A shadow without its
+// primary becomes an ordinary deletion.
+func fromWireRecords(wireRecords []wireRecord, now time.Time) []records.Record {
+	list := make([]records.Record, 0, len(wireRecords))
+	for _, w := range wireRecords {
 		end := now.Add(w.ttl)
 		if len(list) > 0 && w.isShadowOf(list[len(list)-1]) {
 			list[len(list)-1].Remembered = end
@@ -114,7 +114,7 @@ func toRecords(facts []wireFact, now time.Time) []records.Record {
 	return list
 }
 
-func (w wireFact) isShadowOf(r records.Record) bool {
+func (w wireRecord) isShadowOf(r records.Record) bool {
 	return w.deleted && w.stamp == r.Stamp && w.kind == r.Kind && w.key == r.Key && w.owner == ownerBefore(r.Owner)
 }
 
@@ -126,12 +126,14 @@ func (b *recordBroadcast) Invalidates(memberlist.Broadcast) bool { return false 
 func (b *recordBroadcast) Name() string                          { return "record " + b.record.Kind + " " + b.record.Key }
 func (b *recordBroadcast) Finished()                             {}
 
-// Message encodes the record anew for each transmission, because a fact carries its remaining time to live. A broadcast waits in the queue
-// for as long as there is no other member, and that wait must not be added to the record's life.
+// Message encodes the record anew for each transmission, because the message carries the remaining time to live. A broadcast waits in the
+// queue for as long as there is no other member, and that wait must not be added to the record's life.
 func (b *recordBroadcast) Message() []byte {
-	facts := toFacts([]records.Record{b.record}, time.Now(), true)
-	if len(b.record.Value)+2*(len(b.record.Kind)+len(b.record.Key)+len(b.record.Owner)+factOverhead) > packetSize {
-		facts = facts[:min(len(facts), 1)] // The next exchange of states carries the shadow.
+	const withSecrets = true
+	wireRecords := toWireRecords([]records.Record{b.record}, time.Now(), withSecrets)
+	sizeWithShadow := len(b.record.Value) + 2*(len(b.record.Kind)+len(b.record.Key)+len(b.record.Owner)+recordOverhead)
+	if sizeWithShadow > packetSize {
+		wireRecords = wireRecords[:min(len(wireRecords), 1)] // The next exchange of states carries the shadow.
 	}
-	return encodeFacts(facts)
+	return encodeRecords(wireRecords)
 }

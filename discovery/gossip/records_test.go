@@ -104,11 +104,11 @@ func TestRecordsThatAreNotAdmittedOrMadeLocalGoNoFurther(t *testing.T) {
 
 func TestRefusedRecordsAreCounted(t *testing.T) {
 	n := idle(t, "a")
-	facts := []wireFact{{kind: "k", key: "future", owner: "b~1", stamp: uint64(time.Now().Add(48*time.Hour).UnixMilli()) << 16, ttl: time.Hour}}
+	wireRecords := []wireRecord{{kind: "k", key: "future", owner: "b~1", stamp: uint64(time.Now().Add(48*time.Hour).UnixMilli()) << 16, ttl: time.Hour}}
 	for i := range records.MaxOfKind + 1 {
-		facts = append(facts, wireFact{kind: "k", key: fmt.Sprint(i), owner: "b~1", stamp: 1, ttl: time.Hour})
+		wireRecords = append(wireRecords, wireRecord{kind: "k", key: fmt.Sprint(i), owner: "b~1", stamp: 1, ttl: time.Hour})
 	}
-	delegate{n}.NotifyMsg(encodeFacts(facts))
+	delegate{n}.NotifyMsg(encodeRecords(wireRecords))
 	if s := n.Stats(); s.Facts["k"] != records.MaxOfKind || s.Refused[refusedClock] != 1 || s.Refused[refusedTooMany] != 1 {
 		t.Errorf("stats: %+v", s)
 	}
@@ -150,8 +150,8 @@ func TestAnEndedRecordDoesNotEndItsProlongedCopy(t *testing.T) {
 	})
 }
 
-// Released versions order facts by stamp and owner, read the time to live as the end, and prolong a fact that arrives again with the same
-// version.
+// Older versions order records by stamp and owner, read the time to live as the end, and prolong a record that arrives again with the
+// same version.
 func TestTheWireFormIsSafeForReleasedVersions(t *testing.T) {
 	store := records.New("edge~abc")
 	replaced, err := store.Write(records.Record{Kind: "block", Key: "x", Until: noon.Add(24 * time.Hour)}, noon)
@@ -159,12 +159,12 @@ func TestTheWireFormIsSafeForReleasedVersions(t *testing.T) {
 	ban, err := store.Write(records.Record{Kind: "block", Key: "x", Until: noon.Add(time.Minute)}, noon)
 	must.Succeed(t, err)
 
-	if fact, _ := wireForm(ban, noon); fact.deleted || fact.ttl != time.Minute {
-		t.Errorf("a ban of a minute travels as %+v", fact)
+	if primary, _ := wireForm(ban, noon); primary.deleted || primary.ttl != time.Minute {
+		t.Errorf("a ban of a minute travels as %+v", primary)
 	}
-	fact, shadow := wireForm(ban, noon.Add(time.Hour))
-	if fact != nil || !shadow.deleted || shadow.ttl != 23*time.Hour {
-		t.Fatalf("an ended ban travels as %+v and %+v", fact, shadow)
+	primary, shadow := wireForm(ban, noon.Add(time.Hour))
+	if primary != nil || !shadow.deleted || shadow.ttl != 23*time.Hour {
+		t.Fatalf("an ended ban travels as %+v and %+v", primary, shadow)
 	}
 	if version := (records.Record{Stamp: shadow.stamp, Owner: shadow.owner}); !version.After(replaced) || !ban.After(version) {
 		t.Errorf("the deletion %+v is not between %+v and %+v", version, replaced, ban)

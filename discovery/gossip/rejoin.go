@@ -20,21 +20,21 @@ import (
 )
 
 const (
-	firstRetry   = time.Second
-	maxJoins     = 8 // concurrent attempts
-	maxDeadJoins = 8 // dead members in one round
-	resolveLimit = 5 * time.Second
+	firstRetry     = time.Second
+	maxJoins       = 8 // concurrent attempts
+	maxDeadJoins   = 8 // dead members in one round
+	resolveTimeout = 5 * time.Second
 
-	// In its first startFor, a node that is alone pauses for at most startRetry. Pods that start together find each other only when a DNS cache
-	// has dropped its empty answer, and until then a command applies to one of them.
-	startRetry = 4 * time.Second
-	startFor   = 2 * time.Minute
+	// During startPeriod, a node that is alone pauses for at most maxStartRetry. Pods that start together find each other only when a DNS
+	// cache has dropped its empty answer, and until then a command applies only to the pod that received it.
+	maxStartRetry = 4 * time.Second
+	startPeriod   = 2 * time.Minute
 
-	// After it joined, a node exchanges states with a random member after settleFirst, and then at doubling intervals until settleFor.
+	// After joining, a node exchanges states with random members, at pauses that double from firstSyncPause up to syncPauseLimit.
 	// When many nodes start together, the first members that a node finds know little, and in a large cluster memberlist's own
 	// exchanges are minutes apart.
-	settleFirst = 3 * time.Second
-	settleFor   = time.Minute
+	firstSyncPause = 3 * time.Second
+	syncPauseLimit = time.Minute
 )
 
 // joiner connects a node to the cluster, and keeps trying to join those who should be members but are not. memberlist never retries dead
@@ -52,20 +52,20 @@ type joiner struct {
 }
 
 // pickTargets returns the addresses to join in one attempt: the configured ones that have no live member, and others that are worth a try.
-type pickTargets func(configured []netip.AddrPort, settling bool) (missing, others []netip.AddrPort)
+type pickTargets func(configured []netip.AddrPort, syncRandom bool) (missing, others []netip.AddrPort)
 
 // Joined is closed when this node has exchanged its state with another node for the first time, or has tried all configured members.
 func (n *Node) Joined() <-chan struct{} { return n.joiner.joined }
 
-// Joins reports whether gossip.join is known to lead to an address.
+// Joins reports whether an entry of gossip.join is known to resolve to addr.
 func (n *Node) Joins(addr netip.AddrPort) bool { return slices.Contains(n.joiner.addresses(), addr) }
 
-// joinTargets is the node's [pickTargets]. The others are some dead members, and when settling also a random live one.
-func (n *Node) joinTargets(configured []netip.AddrPort, settling bool) (missing, others []netip.AddrPort) {
+// joinTargets is the node's [pickTargets]. The others are some dead members, and with syncRandom also a random live one.
+func (n *Node) joinTargets(configured []netip.AddrPort, syncRandom bool) (missing, others []netip.AddrPort) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	others = n.catalog.deadMembers()
-	if settling {
+	if syncRandom {
 		others = append(others, n.catalog.randomMember()...)
 	}
 	return slices.DeleteFunc(configured, n.catalog.isMember), others
@@ -74,41 +74,43 @@ func (n *Node) joinTargets(configured []netip.AddrPort, settling bool) (missing,
 // rejoin calls joinMissing until ctx ends. The pauses are shorter while the node is alone or has only just joined.
 func (j *joiner) rejoin(ctx context.Context, list *memberlist.Memberlist, pick pickTargets) {
 	retry := min(firstRetry, j.o.rejoin)
-	settle := settleFirst
-	var trouble string
-	joined, began := false, time.Now()
+	syncPause := firstSyncPause
+	var loggedError string
+	firstAttemptDone, began := false, time.Now()
 	for {
-		tried, err := j.joinMissing(ctx, list, pick, settle > settleFirst && settle < settleFor)
+		foundOthers := syncPause > firstSyncPause // The pause doubles only while there are other members.
+		justJoined := foundOthers && syncPause < syncPauseLimit
+		tried, err := j.joinMissing(ctx, list, pick, justJoined)
 		j.result.Set(err)
-		if !joined {
-			joined = true
+		if !firstAttemptDone {
+			firstAttemptDone = true
 			close(j.joined)
 		}
 		switch {
 		case ctx.Err() != nil:
 			return
-		case err != nil && err.Error() != trouble:
-			trouble = err.Error()
+		case err != nil && err.Error() != loggedError:
+			loggedError = err.Error()
 			j.o.Log.Warn("configured gossip member unreachable", "error", err)
-		case err == nil && tried && trouble != "":
-			trouble = ""
+		case err == nil && tried && loggedError != "":
+			loggedError = ""
 			j.o.Log.Info("all configured gossip members are reachable")
 		}
 		wait := j.o.rejoin
 		if j.aliveCount() == 0 {
 			wait = retry
 			retry = min(2*retry, j.o.rejoin)
-			if time.Since(began) < startFor {
-				retry = min(retry, startRetry)
+			if time.Since(began) < startPeriod {
+				retry = min(retry, maxStartRetry)
 			}
 		} else {
 			retry = min(firstRetry, j.o.rejoin)
-			if settle < settleFor {
-				wait = min(wait, settle)
-				settle *= 2
+			if syncPause < syncPauseLimit {
+				wait = min(wait, syncPause)
+				syncPause *= 2
 			}
 		}
-		if !beat.Sleep(ctx, wait*3/4+rand.N(wait/2+1)) { // nodes should not synchronise
+		if !beat.Sleep(ctx, wait*3/4+rand.N(wait/2+1)) { // Jitter keeps nodes from synchronising.
 			return
 		}
 	}
@@ -116,13 +118,13 @@ func (j *joiner) rejoin(ctx context.Context, list *memberlist.Memberlist, pick p
 
 // joinMissing makes one attempt to join each target. The error is that of a configured address, because dead members are not expected to
 // respond.
-func (j *joiner) joinMissing(ctx context.Context, list *memberlist.Memberlist, pick pickTargets, settling bool) (tried bool, err error) {
+func (j *joiner) joinMissing(ctx context.Context, list *memberlist.Memberlist, pick pickTargets, syncRandom bool) (tried bool, err error) {
 	if j.stopped.Load() {
 		return false, nil
 	}
 	configured, err := j.resolveJoin(ctx)
 	j.noteAddresses(configured, err)
-	missing, others := pick(configured, settling)
+	missing, others := pick(configured, syncRandom)
 	var (
 		mu    sync.Mutex
 		wg    sync.WaitGroup
@@ -148,12 +150,12 @@ func (j *joiner) joinMissing(ctx context.Context, list *memberlist.Memberlist, p
 	return tried, err
 }
 
-// resolveJoin returns the addresses of Join. The error is that of a name which is left out.
+// resolveJoin resolves Options.Join. It skips names that do not resolve, and returns the last such error.
 func (j *joiner) resolveJoin(ctx context.Context) (targets []netip.AddrPort, err error) {
 	for _, join := range j.o.Join {
 		host, text, _ := net.SplitHostPort(join)
 		port, _ := strconv.ParseUint(text, 10, 16)
-		resolving, cancel := context.WithTimeout(ctx, resolveLimit)
+		resolving, cancel := context.WithTimeout(ctx, resolveTimeout)
 		ips, failure := j.o.resolve(resolving, host)
 		cancel()
 		if failure != nil {
@@ -185,7 +187,7 @@ func (j *joiner) addresses() []netip.AddrPort {
 }
 
 func (c *catalog) isMember(addr netip.AddrPort) bool {
-	return addr == c.ownAddr || c.alive(c.at[addr])
+	return addr == c.ownAddr || c.alive(c.ownerOf[addr])
 }
 
 // deadMembers returns some of the members that died without leaving.
@@ -195,7 +197,7 @@ func (c *catalog) deadMembers() []netip.AddrPort {
 		if len(dead) == maxDeadJoins {
 			break
 		}
-		if m.Alive || m.Left || c.replaced(m) {
+		if m.Alive || m.Left || c.isAddressTaken(m) {
 			continue
 		}
 		dead = append(dead, m.Addr)

@@ -40,7 +40,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.mu.Lock()
 	n.list = list
-	n.schedule.noteChange(time.Now(), 0)
+	n.schedule.noteChange(time.Now(), immediately)
 	n.mu.Unlock()
 	n.log.Info("gossip started", "name", n.name, "bind", n.bind, "advertise", n.catalog.ownAddr, "encrypted", n.Encrypted())
 
@@ -50,10 +50,10 @@ func (n *Node) Run(ctx context.Context) error {
 		wg.Go(func() { n.sendQueued(working) })
 	}
 	wg.Go(func() { n.joiner.rejoin(working, list, n.joinTargets) })
-	wg.Go(func() { n.locate(working) })
+	wg.Go(func() { n.locateForeign(working) })
 	wg.Go(func() { n.inbox.deliver(working) })
 	if n.o.StateFile != "" {
-		wg.Go(func() { n.stateFile.keep(working, n.save) })
+		wg.Go(func() { n.stateFile.saveRegularly(working, n.save) })
 	}
 	n.loop(ctx, changed)
 	n.relayRecords(time.Now()) // The last write of the state file must include the latest changes.
@@ -73,7 +73,7 @@ func (n *Node) Run(ctx context.Context) error {
 func (n *Node) begin(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.membership.running = now
+	n.membership.runningSince = now
 	n.replica.skipChanges(now)
 	n.snapshots.restoreSets(now)
 }
@@ -96,7 +96,7 @@ func (n *Node) config() *memberlist.Config {
 	return c
 }
 
-// loop calls turn when something is due, and relays records when the store has changed, until ctx ends.
+// loop calls runDue when something is due, and relays records when the store has changed, until ctx ends.
 func (n *Node) loop(ctx context.Context, recordsChanged <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -109,12 +109,12 @@ func (n *Node) loop(ctx context.Context, recordsChanged <-chan struct{}) {
 		case <-n.schedule.wake:
 		case <-timer.C:
 		}
-		timer.Reset(n.turn(time.Now()))
+		timer.Reset(n.runDue(time.Now()))
 	}
 }
 
-// turn does what is due and returns the time until the next turn.
-func (n *Node) turn(now time.Time) time.Duration {
+// runDue does the work that is due, and returns the time until its next call.
+func (n *Node) runDue(now time.Time) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	next := now.Add(maintainInterval)
@@ -128,13 +128,13 @@ func (n *Node) turn(now time.Time) time.Duration {
 	return max(next.Sub(now), time.Millisecond)
 }
 
-// maintain does the periodic work. It removes what has expired, reports obsolete sets and refusals, and deletes a record that declares this
-// node forgotten, because it is evidently alive. n.mu is held.
+// maintain does the periodic work. It removes what has expired, reports obsolete sets and refusals, and undoes a `mqedge forget` of this
+// process, which is evidently alive. n.mu is held.
 func (n *Node) maintain(now time.Time) {
 	n.maintained = now
-	n.forgotten.watchAgain(n.name, n.catalog.ownAddr, now)
+	n.forgotten.unforget(n.name, n.catalog.ownAddr, now)
 	n.spreader.reportObsoleteSets(now)
-	n.catalog.expire(now, func(s *set) bool { return n.views.need(s, now) })
+	n.catalog.expire(now, func(s *set) bool { return n.views.needsSet(s, now) })
 	n.contacts.prune(n.catalog.members)
 	n.spreader.prune()
 	n.replica.expire(now)
@@ -143,11 +143,11 @@ func (n *Node) maintain(now time.Time) {
 }
 
 // Leave announces the end of this node, so that others stop using its endpoints at once. It returns when enough members have been notified,
-// or there are none; then Run may be ended. The error is ErrNotRunning, or that not all members may have been notified before ctx ended or 5
-// s had passed.
+// or there are none; then Run may be ended. It fails with ErrNotRunning if the node does not run. It also fails if ctx ends or 5 s pass
+// first; some members may then not have been notified.
 func (n *Node) Leave(ctx context.Context) error {
 	if n.o.Observe {
-		return nil // Nobody knows of it.
+		return nil // An observer has never joined the cluster.
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()

@@ -11,10 +11,12 @@ import (
 type schedule struct {
 	refreshAt time.Time     // It is zero if no refresh is needed.
 	unsaved   bool          // Something has changed since the state file was written.
-	wake      chan struct{} // It makes Node.loop call Node.turn, and needs no lock.
+	wake      chan struct{} // It makes Node.loop call Node.runDue, and needs no lock.
 }
 
-// noteChange has the views refreshed within delay, and the state file written at its next interval.
+const immediately time.Duration = 0
+
+// noteChange schedules a refresh of the views within delay, and marks the state file for its next periodic write.
 func (s *schedule) noteChange(now time.Time, delay time.Duration) {
 	s.refreshAt = earlier(s.refreshAt, now.Add(delay))
 	s.unsaved = true

@@ -8,35 +8,35 @@ import (
 	"time"
 )
 
-// set is what one node announces, as far as this node knows.
+// set is all endpoints that one gossip member announces, in the latest version known here.
 type set struct {
-	origin    string
-	seq       uint64
-	left      bool
-	lastAlive time.Time // when the node was last known to be alive; only valid while it is not
+	origin    string    // The member's name.
+	seq       uint64    // The version, raised with each change.
+	left      bool      // The origin has left the cluster gracefully, so the set is empty.
+	lastAlive time.Time // When the origin was last known to be alive. It is valid only while the origin is dead.
 
 	announcements map[endpointKey]announcement
 }
 
-// wire returns the set in a defined order.
-func (s *set) wire(age time.Duration) wireSet {
+// toWire returns the set with its announcements sorted.
+func (s *set) toWire(age time.Duration) wireSet {
 	w := wireSet{origin: s.origin, seq: s.seq, left: s.left, age: age}
 	w.announcements = slices.SortedFunc(maps.Values(s.announcements), func(a, b announcement) int { return a.key().compare(b.key()) })
 	return w
 }
 
-func (p endpointKey) compare(other endpointKey) int {
-	if c := strings.Compare(p.service, other.service); c != 0 {
+func (k endpointKey) compare(other endpointKey) int {
+	if c := strings.Compare(k.service, other.service); c != 0 {
 		return c
 	}
-	return p.addr.Compare(other.addr)
+	return k.addr.Compare(other.addr)
 }
 
-// ownSet is the set of this node, with the history that deltas need.
+// ownSet is the local member's set. It keeps a history, so that changes can be broadcast as deltas instead of whole sets.
 type ownSet struct {
 	set
-	changedAt map[endpointKey]uint64 // the sequence number of the latest change of an announcement, including withdrawn ones
-	truncated bool                   // changedAt does not include the oldest changes
+	changedAt map[endpointKey]uint64 // The seq at which each announcement last changed or was withdrawn.
+	truncated bool                   // changedAt has been reset, so it lacks earlier withdrawals.
 }
 
 // maxWithdrawn is how many withdrawn announcements are remembered for deltas. Receivers that missed more fetch the whole set.
@@ -45,14 +45,14 @@ const maxWithdrawn = 1024
 // update replaces the announcements, and reports whether anything changed.
 func (s *ownSet) update(announcements map[endpointKey]announcement, left bool) bool {
 	var changed []endpointKey
-	for p, o := range announcements {
-		if before, ok := s.announcements[p]; !ok || !before.equal(o) {
-			changed = append(changed, p)
+	for key, a := range announcements {
+		if before, ok := s.announcements[key]; !ok || !before.equal(a) {
+			changed = append(changed, key)
 		}
 	}
-	for p := range s.announcements {
-		if _, ok := announcements[p]; !ok {
-			changed = append(changed, p)
+	for key := range s.announcements {
+		if _, ok := announcements[key]; !ok {
+			changed = append(changed, key)
 		}
 	}
 	if len(changed) == 0 && left == s.left && s.seq > 0 {
@@ -67,46 +67,48 @@ func (s *ownSet) update(announcements map[endpointKey]announcement, left bool) b
 	if len(s.changedAt) > len(announcements)+maxWithdrawn {
 		s.truncated = true
 		clear(s.changedAt)
-		for p := range announcements {
-			s.changedAt[p] = s.seq // as if it had changed now, so that no delta with it begins earlier
+		// A delta from an earlier version would miss the withdrawals that were just forgotten. Marking all announcements as changed in
+		// this version keeps deltas from beginning earlier.
+		for key := range announcements {
+			s.changedAt[key] = s.seq
 		}
 	}
-	for _, p := range changed {
-		s.changedAt[p] = s.seq
+	for _, key := range changed {
+		s.changedAt[key] = s.seq
 	}
 	return true
 }
 
-// delta returns the latest changes, as many as fit into a packet: the further back it begins, the more receivers can apply it. If not even
-// the latest change fits, the delta only announces the new sequence number.
-func (s *ownSet) delta() []byte {
+// encodeLatestDelta encodes as many of the latest changes as fit into a packet: the further back a delta begins, the more receivers can
+// apply it. If not even the latest change fits, the delta only announces the new sequence number.
+func (s *ownSet) encodeLatestDelta() []byte {
 	d := delta{origin: s.origin, from: s.seq, to: s.seq, left: s.left}
 	if s.left || len(s.changedAt) == 0 {
-		d.from = 0
+		d.from = 0 // A delta from 0 is the whole set, so any receiver can apply it.
 		return encodeDelta(d)
 	}
 	best := encodeDelta(d)
-	places := slices.SortedFunc(maps.Keys(s.changedAt), func(a, b endpointKey) int {
+	keys := slices.SortedFunc(maps.Keys(s.changedAt), func(a, b endpointKey) int {
 		return cmp.Or(cmp.Compare(s.changedAt[b], s.changedAt[a]), a.compare(b)) // the latest first
 	})
 	size := len(best)
-	for i, p := range places {
-		if o, ok := s.announcements[p]; ok {
-			d.changed = append(d.changed, o)
-			size += len(appendAnnouncement(nil, o))
+	for i, key := range keys {
+		if a, ok := s.announcements[key]; ok {
+			d.changed = append(d.changed, a)
+			size += len(appendAnnouncement(nil, a))
 		} else {
-			d.removed = append(d.removed, p)
-			size += len(appendAddr(appendText(nil, p.service), p.addr))
+			d.removed = append(d.removed, key)
+			size += len(appendAddr(appendText(nil, key.service), key.addr))
 		}
 		if size > packetSize {
 			break
 		}
-		last := i+1 == len(places)
-		if !last && s.changedAt[places[i+1]] == s.changedAt[p] {
-			continue // changes of one number go together
+		isOldest := i+1 == len(keys)
+		if !isOldest && s.changedAt[keys[i+1]] == s.changedAt[key] {
+			continue // A delta must have all changes of a version, or none.
 		}
-		d.from = s.changedAt[p] - 1
-		if last && !s.truncated {
+		d.from = s.changedAt[key] - 1
+		if isOldest && !s.truncated {
 			d.from = 0
 		}
 		if b := encodeDelta(d); len(b) <= packetSize {

@@ -85,7 +85,7 @@ func (s *simulation) run(count, each int) {
 		}
 	}
 	all := func(n *running) bool {
-		return n.catalog.aliveCount == count-1 && n.catalog.announcements+len(n.catalog.own.announcements) == count*each
+		return n.catalog.aliveCount == count-1 && n.catalog.announcementCount+len(n.catalog.own.announcements) == count*each
 	}
 	s.until(fmt.Sprintf("%d members with %d endpoints started within %v", count, count*each, time.Duration(count/10)*20*time.Millisecond), 10*time.Minute, all)
 
@@ -101,7 +101,7 @@ func (s *simulation) run(count, each int) {
 		return n == late || n.catalog.sets[late.name] != nil && n.catalog.alive(late.name)
 	})
 	s.t.Logf("  %d bytes for each member until then", (s.traffic()-before)/uint64(count))
-	s.until("  and it knows all", time.Minute, func(n *running) bool { return n != late || n.catalog.announcements == count*each })
+	s.until("  and it knows all", time.Minute, func(n *running) bool { return n != late || n.catalog.announcementCount == count*each })
 	if took > 30*time.Second {
 		s.t.Errorf("a join took %v", took)
 	}

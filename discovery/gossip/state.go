@@ -8,32 +8,33 @@ import (
 const (
 	maxStateFile = 64 << 20
 
-	// restoredGrace is how long a set from the state file is kept at least, so that gossip can confirm it.
+	// restoredGrace is the minimum time for which saved endpoints stay in use after a start, so that gossip can confirm them.
 	restoredGrace = 30 * time.Second
 )
 
-// savedState is the state file.
+// savedState is the content of the state file, which preserves what gossip has learned across a restart.
 type savedState struct {
 	Format  int           `json:"format"`
 	Saved   time.Time     `json:"saved"`
-	Label   *string       `json:"label,omitempty"` // of the cluster; released versions do not write it
+	Label   *string       `json:"label,omitempty"` // The cluster's label. Older versions do not write it.
 	Members []savedMember `json:"members"`
 	Sets    []savedSet    `json:"sets"`
-	Facts   []savedFact   `json:"facts,omitempty"`
+	Facts   []savedRecord `json:"facts,omitempty"` // The shared records, unrelated to savedEndpoint.Facts.
 }
 
 type savedMember struct {
 	Name  string         `json:"name"`
 	Addr  netip.AddrPort `json:"address"`
-	Since time.Time      `json:"silent_since"` // of one that was alive, when the file was written
+	Since time.Time      `json:"silent_since"` // When it was found dead. For a live member, it equals savedState.Saved.
 
-	Foreign bool `json:"foreign,omitempty"`
+	Foreign bool `json:"foreign,omitempty"` // It advertises a loopback address from another host; see [Member].Foreign.
 }
 
+// savedSet is a set: all endpoints that one member announces.
 type savedSet struct {
 	Origin    string          `json:"member"`
 	Seq       uint64          `json:"sequence"`
-	Heard     time.Time       `json:"heard"`
+	Heard     time.Time       `json:"heard"` // When the member was last known to be alive.
 	Endpoints []savedEndpoint `json:"endpoints"`
 }
 
@@ -46,8 +47,8 @@ type savedEndpoint struct {
 	Facts   map[string]string `json:"facts,omitempty"`
 }
 
-// savedFact is a wireFact with the time of its end. Secrets are never in a file; they are only passed to the next process.
-type savedFact struct {
+// savedRecord is a wireRecord with an end time instead of a time to live. Secrets are passed to the next process, but never put in a file.
+type savedRecord struct {
 	Kind    string    `json:"kind"`
 	Key     string    `json:"key"`
 	Value   []byte    `json:"value,omitempty"`
@@ -96,14 +97,17 @@ func (sn *snapshots) restore(saved savedState, now time.Time) {
 	if saved.Label != nil && *saved.Label != sn.label {
 		return // The records are those of another cluster.
 	}
-	facts := make([]wireFact, len(saved.Facts))
-	for i, f := range saved.Facts {
-		facts[i] = wireFact{f.Kind, f.Key, f.Value, f.Owner, f.Stamp, f.Until.Sub(now), f.Deleted, f.Secret}
+	wireRecords := make([]wireRecord, len(saved.Facts))
+	for i, r := range saved.Facts {
+		wireRecords[i] = wireRecord{
+			kind: r.Kind, key: r.Key, value: r.Value, owner: r.Owner, stamp: r.Stamp,
+			ttl: r.Until.Sub(now), deleted: r.Deleted, secret: r.Secret,
+		}
 	}
-	sn.replica.restore(facts, now)
+	sn.replica.restore(wireRecords, now)
 }
 
-// restoreSets adds the saved sets as suspected, until gossip confirms them.
+// restoreSets adds the saved sets to the catalog. Their endpoints are [Suspected] until gossip confirms that their members are alive.
 func (sn *snapshots) restoreSets(now time.Time) {
 	for _, s := range sn.savedSets {
 		isInvalid := s.Seq == 0 || len(s.Endpoints) > maxAnnouncements || !isName(s.Origin)
@@ -111,49 +115,57 @@ func (sn *snapshots) restoreSets(now time.Time) {
 			continue
 		}
 		restored := &set{origin: s.Origin, seq: s.Seq, announcements: make(map[endpointKey]announcement)}
-		restored.lastAlive = later(s.Heard, now.Add(restoredGrace-sn.catalog.limit))
+		// A set expires suspectLimit after lastAlive, so advance lastAlive if less than restoredGrace would remain.
+		restored.lastAlive = later(s.Heard, now.Add(restoredGrace-sn.catalog.suspectLimit))
 		if restored.lastAlive.After(now) {
 			restored.lastAlive = now
 		}
-		for _, o := range s.Endpoints {
-			a := Announcement{Service: o.Service, Weight: o.Weight, Health: o.Health, Tags: o.Tags, Facts: o.Facts}
-			if a.check() == nil && o.Addr.IsValid() {
-				p := endpointKey{o.Service, o.Addr}
-				restored.announcements[p] = announcement{o.Service, o.Addr, max(o.Weight, 1), o.Health, o.Tags, o.Facts}
+		for _, e := range s.Endpoints {
+			a := Announcement{Service: e.Service, Weight: e.Weight, Health: e.Health, Tags: e.Tags, Facts: e.Facts}
+			if a.check() == nil && e.Addr.IsValid() {
+				key := endpointKey{e.Service, e.Addr}
+				restored.announcements[key] = announcement{
+					service: e.Service, addr: e.Addr, weight: max(e.Weight, 1), health: e.Health, tags: e.Tags, facts: e.Facts,
+				}
 			}
 		}
-		if sn.catalog.checkLimits(nil, s.Origin, len(restored.announcements)) {
-			sn.catalog.replace(nil, restored)
+		if sn.catalog.hasCapacityFor(nil, s.Origin, len(restored.announcements)) { // nil: it replaces no set.
+			sn.catalog.replaceSet(nil, restored)
 		}
 	}
 	sn.savedSets = nil
 }
 
-// take returns the state to save. It omits the own set and sets that are obsolete.
-func (sn *snapshots) take(now time.Time, secrets bool) savedState {
+// take returns the state to save. It omits this process's own set, and members that have left or were replaced.
+func (sn *snapshots) take(now time.Time, withSecrets bool) savedState {
 	saved := savedState{Format: format, Saved: now, Label: &sn.label}
 	for _, m := range sn.catalog.members {
-		if s := sn.catalog.sets[m.Name]; m.Left || s != nil && sn.catalog.superseded(s) {
+		if s := sn.catalog.sets[m.Name]; m.Left || s != nil && sn.catalog.isSuperseded(s) {
 			continue
 		}
 		since := m.Since
-		if m.Alive || sn.membership.unconfirmed(m, now) {
+		if m.Alive || sn.membership.isUnconfirmed(m, now) {
 			since = now
 		}
-		saved.Members = append(saved.Members, savedMember{m.Name, m.Addr, since, m.Foreign})
+		saved.Members = append(saved.Members, savedMember{Name: m.Name, Addr: m.Addr, Since: since, Foreign: m.Foreign})
 	}
 	for _, s := range sn.catalog.sets {
-		if s.left || sn.catalog.superseded(s) {
+		if s.left || sn.catalog.isSuperseded(s) {
 			continue
 		}
 		out := savedSet{Origin: s.origin, Seq: s.seq, Heard: now.Add(-sn.catalog.age(s, now))}
-		for _, o := range s.announcements { // the maps are shared, since they are immutable
-			out.Endpoints = append(out.Endpoints, savedEndpoint{o.service, o.addr, o.weight, o.health, o.tags, o.facts})
+		for _, a := range s.announcements { // the maps are shared, since they are immutable
+			out.Endpoints = append(out.Endpoints, savedEndpoint{
+				Service: a.service, Addr: a.addr, Weight: a.weight, Health: a.health, Tags: a.tags, Facts: a.facts,
+			})
 		}
 		saved.Sets = append(saved.Sets, out)
 	}
-	for _, w := range sn.replica.facts(now, secrets) {
-		saved.Facts = append(saved.Facts, savedFact{w.kind, w.key, w.value, w.owner, w.stamp, now.Add(w.ttl), w.deleted, w.secret})
+	for _, w := range sn.replica.wireRecords(now, withSecrets) {
+		saved.Facts = append(saved.Facts, savedRecord{
+			Kind: w.kind, Key: w.key, Value: w.value, Owner: w.owner, Stamp: w.stamp,
+			Until: now.Add(w.ttl), Deleted: w.deleted, Secret: w.secret,
+		})
 	}
 	return saved
 }

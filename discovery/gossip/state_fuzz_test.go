@@ -17,7 +17,7 @@ func realState(t testing.TB) []byte {
 	now := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 	n := must.Value(New(Options{Name: "edge", Bind: "127.0.0.1:0"}))(t)
 	n.catalog.members["agent~1"] = &Member{Name: "agent~1", Addr: netip.MustParseAddrPort("192.0.2.1:7946"), Alive: true}
-	n.catalog.put(wireSet{origin: "agent~1", seq: 3, announcements: []announcement{
+	n.catalog.putSet(wireSet{origin: "agent~1", seq: 3, announcements: []announcement{
 		{service: "emqx", addr: netip.MustParseAddrPort("192.0.2.1:1883"), weight: 2, tags: map[string]string{"zone": "a"}},
 		{service: "hooks", addr: netip.MustParseAddrPort("[2001:db8::1]:9000"), weight: 1, health: Down},
 	}}, now)
@@ -31,7 +31,7 @@ func realState(t testing.TB) []byte {
 func resumed(t *testing.T, known []byte) *Node {
 	n := restored(t, Options{Name: "edge", Predecessor: Predecessor{Known: known}, Log: slog.New(slog.DiscardHandler)})
 	n.begin(time.Now())
-	n.turn(time.Now())
+	n.runDue(time.Now())
 	return n
 }
 
@@ -56,7 +56,7 @@ func FuzzStateFile(f *testing.F) {
 					}
 				}
 			}
-			n.turn(time.Now().Add(time.Hour))
+			n.runDue(time.Now().Add(time.Hour))
 			must.Value(n.Known())(t)
 		})
 	})

@@ -70,8 +70,8 @@ func TestTheStateFileOfAReleasedVersionIsRead(t *testing.T) {
 }
 
 func TestMalformedSavedRecordsAreSkipped(t *testing.T) {
-	good := savedFact{Kind: "drain", Key: "k", Owner: "a~1", Stamp: 1, Until: time.Now().Add(time.Hour)}
-	bad := make([]savedFact, 4)
+	good := savedRecord{Kind: "drain", Key: "k", Owner: "a~1", Stamp: 1, Until: time.Now().Add(time.Hour)}
+	bad := make([]savedRecord, 4)
 	for i := range bad {
 		bad[i] = good
 		bad[i].Key = fmt.Sprint(i)
@@ -84,9 +84,9 @@ func TestMalformedSavedRecordsAreSkipped(t *testing.T) {
 
 // savedAt returns the state of a process that knew a member, and the drain x with an hour left.
 func savedAt(saved time.Time) savedState {
-	fact := savedFact{Kind: "drain", Key: "x", Value: []byte("1"), Owner: "a~1", Stamp: uint64(saved.UnixMilli()) << 16, Until: saved.Add(time.Hour)}
+	record := savedRecord{Kind: "drain", Key: "x", Value: []byte("1"), Owner: "a~1", Stamp: uint64(saved.UnixMilli()) << 16, Until: saved.Add(time.Hour)}
 	member := savedMember{"b~1", netip.MustParseAddrPort("127.0.0.1:1"), saved, false}
-	return savedState{Saved: saved, Facts: []savedFact{fact}, Members: []savedMember{member}}
+	return savedState{Saved: saved, Facts: []savedRecord{record}, Members: []savedMember{member}}
 }
 
 func TestTheStateIsRestoredBeforeTheClockIsSet(t *testing.T) {
@@ -104,11 +104,11 @@ func TestARestoredRecordIsNotSentUntilTheClockIsSet(t *testing.T) {
 		saved := time.Now().AddDate(0, 0, 3)
 		n := withState(t, savedAt(saved))
 		write(t, n, drain("new", "1"), time.Hour)
-		if facts := n.replica.facts(time.Now(), false); len(facts) != 1 || facts[0].key != "new" {
-			t.Errorf("before the clock is set, it sends %+v", facts)
+		if sent := n.replica.wireRecords(time.Now(), false); len(sent) != 1 || sent[0].key != "new" {
+			t.Errorf("before the clock is set, it sends %+v", sent)
 		}
-		if facts := n.replica.facts(saved, false); len(facts) != 1 || facts[0].key != "x" || facts[0].ttl != time.Hour {
-			t.Errorf("after the clock is set, it sends %+v", facts)
+		if sent := n.replica.wireRecords(saved, false); len(sent) != 1 || sent[0].key != "x" || sent[0].ttl != time.Hour {
+			t.Errorf("after the clock is set, it sends %+v", sent)
 		}
 	})
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-// stateFile finds the state with which a node starts, and has the file written while the node runs. Its methods wait for the disk, so they
-// are called without Node.mu.
+// stateFile loads the state with which the local gossip member starts, and saves it while the member runs. Its methods wait for the disk,
+// so they are called without Node.mu.
 type stateFile struct {
 	path      string // It is empty if there is no file.
 	inherited []byte // See [Predecessor].Known.
@@ -72,8 +72,8 @@ func parseState(data []byte) (savedState, error) {
 	return saved, nil
 }
 
-// keep calls save regularly, and once more after ctx has ended. A failure that repeats itself is logged only once.
-func (f *stateFile) keep(ctx context.Context, save func() error) {
+// saveRegularly calls save at each saveInterval, and when ctx ends unless a save is in progress then. A repeated failure is logged once.
+func (f *stateFile) saveRegularly(ctx context.Context, save func() error) {
 	ticker := time.NewTicker(saveInterval)
 	defer ticker.Stop()
 	var failure string
@@ -105,7 +105,8 @@ func (n *Node) save() error {
 		return nil
 	}
 	n.schedule.unsaved = false
-	saved := n.snapshots.take(now, false)
+	const withSecrets = false
+	saved := n.snapshots.take(now, withSecrets)
 	n.mu.Unlock()
 	err := n.stateFile.write(saved)
 	if err != nil {

@@ -2,16 +2,16 @@ package gossip
 
 import "time"
 
-// Stats are the metrics of a node. The caller may change the maps.
+// Stats are the metrics of the local gossip member. The caller may change the maps.
 type Stats struct {
-	Members       int               // alive, with this one
-	Announcements map[string]int    // endpoints by service, of live and of silent members, each announcer's counted
-	Suspected     map[string]int    // endpoints that nobody alive announces, by services that are watched
-	Facts         map[string]int    // shared records that apply, by kind
-	Refused       map[string]uint64 // by reason
+	Members       int               // Live members, including this one.
+	Announcements map[string]int    // By service, including dead members' announcements. An endpoint that two members announce counts twice.
+	Suspected     map[string]int    // Endpoints that only dead members announce, by watched service.
+	Facts         map[string]int    // Shared records, such as drains, that are neither expired nor deleted, by kind.
+	Refused       map[string]uint64 // Refused data, by reason.
 	BytesIn       uint64
 	BytesOut      uint64
-	Dropped       uint64 // answers to others that a full queue did not take
+	Dropped       uint64 // Sets or requests for sets that were not sent, because the send queue was full.
 }
 
 // Stats returns the current values. Counters start at 0 when the process starts.
@@ -28,14 +28,14 @@ func (n *Node) Stats() Stats {
 	defer n.mu.Unlock()
 	s.Members = n.catalog.aliveCount + 1
 	s.Facts = n.o.Records.CountShared(time.Now())
-	count := func(known *set) {
-		for p := range known.announcements {
-			s.Announcements[p.service]++
+	countAnnouncements := func(announced *set) {
+		for key := range announced.announcements {
+			s.Announcements[key.service]++
 		}
 	}
-	count(&n.catalog.own.set)
+	countAnnouncements(&n.catalog.own.set)
 	for _, known := range n.catalog.sets {
-		count(known)
+		countAnnouncements(known)
 	}
 	for service, v := range n.views.byService {
 		for _, e := range v.current {

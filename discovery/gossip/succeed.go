@@ -12,7 +12,7 @@ import (
 type Predecessor struct {
 	Streams *net.TCPListener // its sockets, used instead of Options.Bind; both or none are set
 	Packets *net.UDPConn
-	Known   []byte // from [Node.Known]; nil means nothing
+	Known   []byte // Its handover state, from [Node.Known], or nil.
 }
 
 // Close closes the sockets, if there are any. It is for a caller that cannot make the node which would own them.
@@ -37,10 +37,11 @@ func (n *Node) Sockets() (streams *net.TCPListener, packets *net.UDPConn) {
 	return tcp, udp
 }
 
-// Known returns the content of the state file and the shared secrets. It must only be given to the process that replaces this one.
+// Known returns the handover state: what the state file would hold now, plus the shared secrets. Give it only to this node's successor.
 func (n *Node) Known() ([]byte, error) {
 	n.mu.Lock()
-	saved := n.snapshots.take(time.Now(), true)
+	const withSecrets = true
+	saved := n.snapshots.take(time.Now(), withSecrets)
 	n.mu.Unlock()
 	return json.Marshal(saved)
 }

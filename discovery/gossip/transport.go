@@ -19,7 +19,7 @@ const (
 	maxStreams    = 256 // concurrent streams from others
 	dialTimeout   = 5 * time.Second
 	maxPacket     = 64 << 10
-	receiveBuffer = 2 << 20 // of the UDP socket, so that packets are not lost at busy moments
+	receiveBuffer = 2 << 20 // A large UDP buffer avoids losing packets at busy moments.
 )
 
 // sockets are the network connections of a node.
@@ -55,7 +55,7 @@ func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 
 func (s sockets) close() {
 	if s.streams == nil {
-		return // An observer has none.
+		return // With [Options].Observe, no sockets were opened.
 	}
 	s.streams.Close()
 	s.packets.Close()

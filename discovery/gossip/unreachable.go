@@ -16,7 +16,7 @@ const (
 type unreachable struct {
 	count int
 	names []string
-	addr  netip.AddrPort // of the first
+	addr  netip.AddrPort // The first member's address.
 	due   time.Time
 	quiet time.Time // the earliest time of the next line
 }
@@ -31,7 +31,7 @@ func (u *unreachable) add(name string, addr netip.AddrPort, now time.Time) {
 	}
 }
 
-// report logs the collected members if that is due, and returns when it will be; zero means never.
+// report logs the collected members if that is due, and returns the time of the next line, or zero.
 func (u *unreachable) report(log *slog.Logger, now time.Time) time.Time {
 	if u.count == 0 || now.Before(u.due) {
 		return u.due

@@ -15,8 +15,9 @@ const (
 	// leftShown is how long a withdrawn endpoint is listed as Left.
 	leftShown = time.Minute
 
-	// An endpoint that appears for the fourth time within a minute is held back for 10 s after it last appeared. The time doubles with
-	// each further appearance, until there has been none for flapMemory.
+	// An endpoint that keeps appearing and disappearing is held back: it is not used for a while. Its first maxFlaps appearances are free.
+	// A further one starts a hold if the latest maxFlaps appearances lie within flapWindow, or if a hold is still running. Holds double
+	// from minHold to maxHold. The count and the length of the hold are reset after flapMemory without an appearance.
 	flapWindow = time.Minute
 	maxFlaps   = 3
 	minHold    = 10 * time.Second
@@ -58,7 +59,8 @@ type Endpoint struct {
 	addr netip.AddrPort
 }
 
-// Suspect reports whether the data path should decide about the endpoint: see [Node.Failed] and [Node.Works].
+// Suspect reports whether all members that announced the endpoint are dead. The edge must then find out itself whether the endpoint
+// works, and call [Node.Failed] or [Node.Works].
 func (e Endpoint) Suspect() bool { return e.State == Suspected }
 
 func (e Endpoint) equal(o Endpoint) bool {
@@ -66,26 +68,27 @@ func (e Endpoint) equal(o Endpoint) bool {
 		maps.Equal(e.Tags, o.Tags) && maps.Equal(e.Facts, o.Facts) && slices.Equal(e.Announced, o.Announced)
 }
 
-// view is the endpoints of one service, with the history that is needed to evaluate changes.
+// view is the list of one service's endpoints, computed from the catalog's sets (each gossip member's announcements). Its histories let it
+// expire suspected endpoints, hold back flapping ones, and list withdrawn ones as Left.
 type view struct {
-	service   string
-	current   []Endpoint // sorted by address; immutable
-	present   bool       // at least one is Present
-	histories map[netip.AddrPort]*history
-	due       time.Time // when to rebuild even without news; zero means never
+	service    string
+	current    []Endpoint // Sorted by address, and immutable.
+	anyPresent bool
+	histories  map[netip.AddrPort]*history
+	rebuildAt  time.Time // When to rebuild even if the catalog is unchanged. Zero means never.
 }
 
 // history is what a view remembers of one address.
 type history struct {
-	last     Endpoint // the latest state in the set
-	in       bool
-	leftAt   time.Time // when it was withdrawn, while it is listed as Left
-	appeared []time.Time
-	held     time.Time     // held back until then
-	hold     time.Duration // the latest duration of holding it back
-	failed   bool          // reported by the data path
-	expired  bool          // it was suspected and given up; only an announcement restores it
-	worked   time.Time     // when the data path last reported that it works
+	last        Endpoint  // Its state when last active.
+	active      bool      // The view lists it as Present or Suspected.
+	leftAt      time.Time // When it was withdrawn, or zero.
+	appearances []time.Time
+	heldUntil   time.Time
+	hold        time.Duration // The length of the latest hold.
+	failed      bool          // The edge could not use it while it was suspected.
+	expired     bool          // It was suspected and then removed. Only a live announcer brings it back.
+	workedAt    time.Time     // When the edge could last use it while it was suspected.
 }
 
 func newView(service string) *view {
@@ -94,49 +97,54 @@ func newView(service string) *view {
 
 // rebuild updates current and reports whether it changed.
 func (v *view) rebuild(c *catalog, now time.Time) bool {
-	v.due = time.Time{}
-	merged := merge(c, v.service)
-	v.present = false
+	v.rebuildAt = time.Time{}
+	merged := mergeAnnouncements(c, v.service)
+	v.anyPresent = false
 	for _, m := range merged {
-		v.present = v.present || m.State == Present
+		v.anyPresent = v.anyPresent || m.State == Present
 	}
 	var next []Endpoint
 	for addr, m := range merged {
-		s := v.histories[addr]
-		if s == nil {
-			s = &history{}
-			v.histories[addr] = s
+		h := v.histories[addr]
+		if h == nil {
+			h = &history{}
+			v.histories[addr] = h
 		}
+		lastSignOfLife := later(m.lastAlive, h.workedAt)
 		if m.State == Present {
-			s.failed, s.expired = false, false
-		} else if v.present && (s.failed || !v.within(later(m.lastAlive, s.worked), c.limit, now)) {
-			s.expired = true
+			h.failed, h.expired = false, false
+		} else if v.anyPresent && (h.failed || v.hasElapsed(lastSignOfLife, c.suspectLimit, now)) {
+			// A suspected endpoint expires if it has failed, or has shown no sign of life for suspectLimit. Another endpoint must be
+			// Present, so that losing contact with all announcers does not empty the pool.
+			h.expired = true
 		}
-		if s.expired || m.hasLeftLoopback(merged) {
-			s.in = false // It is not listed as Left, so its clients stay.
+		// A dead member's loopback endpoint is obsolete once its host announces the same port at another address.
+		if h.expired || m.movedOffLoopback(merged) {
+			h.active = false // Omit it instead of listing it as Left, which would make the edge move its clients.
 			continue
 		}
-		s.appear(now)
-		m.Endpoint.Held = now.Before(s.held)
+		h.activate(now)
+		m.Endpoint.Held = now.Before(h.heldUntil)
 		if m.Endpoint.Held {
-			v.at(s.held)
+			v.scheduleRebuild(h.heldUntil)
 		}
-		s.last, s.leftAt = m.Endpoint, time.Time{}
+		h.last, h.leftAt = m.Endpoint, time.Time{}
 		next = append(next, m.Endpoint)
 	}
-	for addr, s := range v.histories {
-		if _, still := merged[addr]; still {
+	for addr, h := range v.histories {
+		if _, stillAnnounced := merged[addr]; stillAnnounced {
 			continue
 		}
-		if s.in {
-			s.in, s.failed, s.leftAt, s.worked = false, false, now, time.Time{}
+		if h.active {
+			h.active, h.failed, h.leftAt, h.workedAt = false, false, now, time.Time{}
 		}
-		if !s.leftAt.IsZero() && v.within(s.leftAt, leftShown, now) {
-			gone := s.last
+		recentlyWithdrawn := !h.leftAt.IsZero() && !v.hasElapsed(h.leftAt, leftShown, now)
+		if recentlyWithdrawn {
+			gone := h.last
 			gone.State, gone.Held = Left, false
 			next = append(next, gone)
-		} else if len(s.appeared) == 0 || !v.within(s.appeared[len(s.appeared)-1], flapMemory, now) {
-			delete(v.histories, addr)
+		} else if len(h.appearances) == 0 || v.hasElapsed(h.appearances[len(h.appearances)-1], flapMemory, now) {
+			delete(v.histories, addr) // It is no longer needed to detect flapping.
 		}
 	}
 	slices.SortFunc(next, func(a, b Endpoint) int { return a.addr.Compare(b.addr) })
@@ -147,104 +155,108 @@ func (v *view) rebuild(c *catalog, now time.Time) bool {
 	return true
 }
 
-// within reports whether less than d has passed since t. If so, it schedules a rebuild for the time when it has.
-func (v *view) within(t time.Time, d time.Duration, now time.Time) bool {
+// hasElapsed reports whether d has passed since t. If not, it schedules a rebuild for t+d.
+func (v *view) hasElapsed(t time.Time, d time.Duration, now time.Time) bool {
 	until := t.Add(d)
 	if now.Before(until) {
-		v.at(until)
-		return true
+		v.scheduleRebuild(until)
+		return false
 	}
-	return false
+	return true
 }
 
-func (v *view) at(t time.Time) {
-	if v.due.IsZero() || t.Before(v.due) {
-		v.due = t
+func (v *view) scheduleRebuild(t time.Time) {
+	if v.rebuildAt.IsZero() || t.Before(v.rebuildAt) {
+		v.rebuildAt = t
 	}
 }
 
-// appear counts appearances, and holds the endpoint back if there are too many.
-func (s *history) appear(now time.Time) {
-	if s.in {
+// activate marks the endpoint active. If it was not, that counts as an appearance, and too many of those start a hold.
+func (h *history) activate(now time.Time) {
+	if h.active {
 		return
 	}
-	s.in = true
-	if n := len(s.appeared); n > 0 && now.Sub(s.appeared[n-1]) > flapMemory {
-		s.appeared, s.hold = nil, 0
+	h.active = true
+	if n := len(h.appearances); n > 0 && now.Sub(h.appearances[n-1]) > flapMemory {
+		h.appearances, h.hold = nil, 0
 	}
-	s.appeared = append(s.appeared, now)
-	if len(s.appeared) <= maxFlaps {
+	h.appearances = append(h.appearances, now)
+	if len(h.appearances) <= maxFlaps {
 		return
 	}
-	s.appeared = s.appeared[1:]
-	if now.Sub(s.appeared[0]) <= flapWindow || now.Before(s.held) {
-		s.hold = min(max(2*s.hold, minHold), maxHold)
-		s.held = now.Add(s.hold)
+	h.appearances = h.appearances[1:]
+	if now.Sub(h.appearances[0]) <= flapWindow || now.Before(h.heldUntil) {
+		h.hold = min(max(2*h.hold, minHold), maxHold)
+		h.heldUntil = now.Add(h.hold)
 	}
 }
 
-// mergedEndpoint is an Endpoint with the time at which one of its announcers was last alive, if none is.
+// mergedEndpoint is an Endpoint with the time at which an announcer was last alive. That time is valid only if the endpoint is Suspected.
 type mergedEndpoint struct {
 	Endpoint
 	lastAlive time.Time
 }
 
-// merge combines all announcements of an address to one endpoint.
-func merge(c *catalog, service string) map[netip.AddrPort]mergedEndpoint {
+// mergeAnnouncements combines a service's announcements into one endpoint per address. Of several announcements, a live member's wins, then
+// the one with the lowest healthPriority, then the one whose member has the smallest name.
+func mergeAnnouncements(c *catalog, service string) map[netip.AddrPort]mergedEndpoint {
 	type candidate struct {
 		mergedEndpoint
 		announcement announcement
 		origin       string
 	}
 	best := make(map[netip.AddrPort]candidate)
-	add := func(s *set, o announcement, state State) {
-		next := candidate{origin: s.origin, announcement: o}
+	addAnnouncement := func(s *set, a announcement, state State) {
+		next := candidate{origin: s.origin, announcement: a}
 		next.State, next.lastAlive = state, s.lastAlive
-		before, known := best[o.addr]
-		if known && before.State < next.State { // announcements of live members take precedence
+		previous, known := best[a.addr]
+		if known && previous.State < next.State { // Present is less than Suspected.
 			return
 		}
-		if !known || next.State < before.State {
+		if !known || next.State < previous.State {
 			next.Announced = []string{s.origin}
-			best[o.addr] = next
+			best[a.addr] = next
 			return
 		}
-		announced := append(before.Announced, s.origin)
-		heard := later(before.lastAlive, s.lastAlive)
-		if c := cmp.Or(cmp.Compare(healthPriority(next.announcement.health), healthPriority(before.announcement.health)),
-			strings.Compare(next.origin, before.origin)); c > 0 {
-			next = before
+		announced := append(previous.Announced, s.origin)
+		lastAlive := later(previous.lastAlive, s.lastAlive)
+		byHealth := cmp.Compare(healthPriority(next.announcement.health), healthPriority(previous.announcement.health))
+		if cmp.Or(byHealth, strings.Compare(next.origin, previous.origin)) > 0 {
+			next = previous
 		}
-		next.Announced, next.lastAlive = announced, heard
-		best[o.addr] = next
+		next.Announced, next.lastAlive = announced, lastAlive
+		best[a.addr] = next
 	}
-	consider := func(s *set, same bool, state State) {
-		for p, o := range s.announcements {
-			if p.service != service {
+	addSet := func(s *set, sameHost bool, state State) {
+		for key, a := range s.announcements {
+			if key.service != service {
 				continue
 			}
-			if reason := c.allow.endpoint(o.addr, same); reason != "" {
-				c.refusals.addOnce(reason, o.addr.String()+" announced by "+s.origin)
+			if reason := c.allow.endpointRefusal(a.addr, sameHost); reason != "" {
+				c.refusals.addOnce(reason, a.addr.String()+" announced by "+s.origin)
 				continue
 			}
-			add(s, o, state)
+			addAnnouncement(s, a, state)
 		}
 	}
 	if !c.own.left {
-		consider(&c.own.set, true, Present)
+		const sameHost = true
+		addSet(&c.own.set, sameHost, Present)
 	}
 	for _, s := range c.sets {
-		if s.left || c.superseded(s) {
+		if s.left || c.isSuperseded(s) {
 			continue
 		}
-		state, same := Suspected, c.ownAddr.Addr().IsLoopback()
+		// Loopback endpoints are normally accepted only from this host. An unknown member is presumed local if this node advertises
+		// loopback itself. A Foreign member advertises loopback, but seems to run on another host.
+		state, sameHost := Suspected, c.ownAddr.Addr().IsLoopback()
 		if m := c.members[s.origin]; m != nil {
-			same = m.Addr.Addr().IsLoopback() && !m.Foreign
+			sameHost = m.Addr.Addr().IsLoopback() && !m.Foreign
 			if m.Alive {
 				state = Present
 			}
 		}
-		consider(s, same, state)
+		addSet(s, sameHost, state)
 	}
 	merged := make(map[netip.AddrPort]mergedEndpoint, len(best))
 	for addr, b := range best {
@@ -259,8 +271,8 @@ func merge(c *catalog, service string) map[netip.AddrPort]mergedEndpoint {
 	return merged
 }
 
-// healthPriority orders differing reports on an endpoint: draining is the endpoint's own statement, and a member that cannot reach it may be
-// the only one.
+// healthPriority ranks conflicting reports on an endpoint; the lowest wins. Draining comes first, because the endpoint itself asks for it.
+// Up beats Down, because the member that reports Down may be the only one that cannot reach the endpoint.
 func healthPriority(h Health) int {
 	return [...]int{Draining: 0, Up: 1, Down: 2}[h]
 }
@@ -280,9 +292,9 @@ func Usable(endpoints []Endpoint) []balancer.Endpoint {
 			good = append(good, e.Endpoint)
 		}
 	}
-	for _, set := range [][]balancer.Endpoint{good, down, held} {
-		if len(set) > 0 {
-			return set
+	for _, group := range [][]balancer.Endpoint{good, down, held} {
+		if len(group) > 0 {
+			return group
 		}
 	}
 	return nil

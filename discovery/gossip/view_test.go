@@ -39,7 +39,7 @@ func (d *desk) says(name string, announcements ...Announcement) {
 		}
 		w.announcements = append(w.announcements, o)
 	}
-	if !d.c.put(w, d.now) {
+	if !d.c.putSet(w, d.now) {
 		d.t.Fatalf("%s was not believed", name)
 	}
 }
@@ -64,7 +64,7 @@ func (d *desk) sees(want ...string) {
 }
 
 func (d *desk) expire() {
-	d.c.expire(d.now, func(s *set) bool { return len(s.announcements) > 0 && !d.v.present })
+	d.c.expire(d.now, func(s *set) bool { return len(s.announcements) > 0 && !d.v.anyPresent })
 }
 
 func TestASuspectedEndpointGoesAfterTheLimitWhileOthersArePresent(t *testing.T) {
@@ -77,11 +77,11 @@ func TestASuspectedEndpointGoesAfterTheLimitWhileOthersArePresent(t *testing.T) 
 	d.sees("10.0.0.1:1883 suspected", "10.0.0.2:1883")
 	d.now = d.now.Add(9 * time.Minute)
 	d.sees("10.0.0.1:1883 suspected", "10.0.0.2:1883")
-	d.v.histories[netip.MustParseAddrPort("10.0.0.1:1883")].worked = d.now
+	d.v.histories[netip.MustParseAddrPort("10.0.0.1:1883")].workedAt = d.now
 	d.now = d.now.Add(9 * time.Minute)
 	d.sees("10.0.0.1:1883 suspected", "10.0.0.2:1883")
-	if want := d.now.Add(time.Minute); !d.v.due.Equal(want) {
-		t.Errorf("looks again at %v, want %v", d.v.due, want)
+	if want := d.now.Add(time.Minute); !d.v.rebuildAt.Equal(want) {
+		t.Errorf("looks again at %v, want %v", d.v.rebuildAt, want)
 	}
 	d.now = d.now.Add(time.Minute)
 	d.sees("10.0.0.2:1883")
@@ -128,8 +128,8 @@ func TestASetOfTheDeadIsNotPassedAroundForEver(t *testing.T) {
 			from.v.rebuild(from.c, from.now)
 			from.expire()
 			if s := from.c.sets["dead~1"]; s != nil {
-				if age := from.c.age(s, from.now); age <= from.c.lifetime(false) {
-					to.c.put(s.wire(age), to.now)
+				if age := from.c.age(s, from.now); age <= from.c.maxAge(false) {
+					to.c.putSet(s.toWire(age), to.now)
 				}
 			}
 		}
@@ -148,15 +148,15 @@ func TestALeaveIsRememberedLongerThanTheSetThatItEnds(t *testing.T) {
 	d.joins("a~1", 2)
 	d.says("a~1", at("emqx", "10.0.0.1:1883")...)
 	d.sees("10.0.0.1:1883")
-	old := d.c.sets["a~1"].wire(0)
-	d.c.put(wireSet{origin: "a~1", seq: 2, left: true}, d.now)
+	old := d.c.sets["a~1"].toWire(0)
+	d.c.putSet(wireSet{origin: "a~1", seq: 2, left: true}, d.now)
 	d.c.memberGone("a~1", d.now)
 	d.sees("10.0.0.1:1883 left")
 	d.now = d.now.Add(leftShown)
 	d.sees()
 	d.now = d.now.Add(15 * time.Minute)
 	d.expire()
-	d.c.put(old, d.now) // from one who was away
+	d.c.putSet(old, d.now) // from one who was away
 	d.sees()
 	d.now = d.now.Add(time.Hour)
 	d.expire()
@@ -167,7 +167,7 @@ func TestALeaveIsRememberedLongerThanTheSetThatItEnds(t *testing.T) {
 		t.Error("it seems to have fallen silent")
 	}
 	old.age = 20 * time.Minute
-	if d.c.put(old, d.now) {
+	if d.c.putSet(old, d.now) {
 		t.Error("the old set came back")
 	}
 }
@@ -205,7 +205,7 @@ func TestAFlappingEndpointIsHeldBack(t *testing.T) {
 	}
 	d.now = d.now.Add(minHold - 1)
 	d.sees("10.0.0.1:1883 held", "10.0.0.2:1883")
-	d.now = d.v.due
+	d.now = d.v.rebuildAt
 	d.sees("10.0.0.1:1883", "10.0.0.2:1883")
 
 	d.says("a~1")
@@ -298,7 +298,7 @@ func TestAddressesThatNoEndpointCanHaveAreRefusedUnlessAllowed(t *testing.T) {
 		{addr: "11.0.0.1:1883", allow: []string{"10.0.0.0/8"}, want: refusedAddress},
 	} {
 		addr := netip.MustParseAddrPort(c.addr)
-		if got := allowList(prefixes(c.allow...)).endpoint(addr, c.same); got != c.want {
+		if got := allowList(prefixes(c.allow...)).endpointRefusal(addr, c.same); got != c.want {
 			t.Errorf("%s, allow %v, same host %v: %q, want %q", c.addr, c.allow, c.same, got, c.want)
 		}
 	}
@@ -335,19 +335,19 @@ func TestADeltaBringsEveryReceiverItCanToTheSameSet(t *testing.T) {
 		if !own.update(announcements(ids), false) {
 			t.Fatal("nothing changed")
 		}
-		states = append(states, own.wire(0))
-		message, err := decode(own.delta())
+		states = append(states, own.toWire(0))
+		message, err := decode(own.encodeLatestDelta())
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, from := range append([]wireSet{{}}, states...) {
 			d := newDesk(t)
 			if from.seq > 0 {
-				d.c.put(from, d.now)
+				d.c.putSet(from, d.now)
 			}
-			news, fetch := d.c.patch(message.(delta), d.now)
-			if got := d.c.sets["a~1"].wire(0); fetch || news != (from.seq < own.seq) || !equalSets(got, own.wire(0)) {
-				t.Fatalf("from %d to %d: %+v, want %+v", from.seq, own.seq, got, own.wire(0))
+			news, fetch := d.c.applyDelta(message.(delta), d.now)
+			if got := d.c.sets["a~1"].toWire(0); fetch || news != (from.seq < own.seq) || !equalSets(got, own.toWire(0)) {
+				t.Fatalf("from %d to %d: %+v, want %+v", from.seq, own.seq, got, own.toWire(0))
 			}
 		}
 	}
@@ -366,7 +366,7 @@ func TestADeltaFitsIntoAPacketOrOnlySaysThatThereIsMore(t *testing.T) {
 			announcements[o.key()] = o
 		}
 		own.update(announcements, false)
-		b := own.delta()
+		b := own.encodeLatestDelta()
 		if len(b) > packetSize {
 			t.Fatalf("%d announcements make %d bytes", size, len(b))
 		}
@@ -376,7 +376,7 @@ func TestADeltaFitsIntoAPacketOrOnlySaysThatThereIsMore(t *testing.T) {
 		}
 	}
 	own.update(nil, false)
-	if m, _ := decode(own.delta()); m.(delta).from != own.seq {
+	if m, _ := decode(own.encodeLatestDelta()); m.(delta).from != own.seq {
 		t.Errorf("199 removals in one packet: %+v", m)
 	}
 }
@@ -390,7 +390,7 @@ func TestADeltaFromNothingLeavesNothingOfWhatWasKnown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.c.patch(delta{origin: "a~1", to: 9, changed: []announcement{o}}, d.now) // as one is passed on that came from beyond a partition
+	d.c.applyDelta(delta{origin: "a~1", to: 9, changed: []announcement{o}}, d.now) // as one is passed on that came from beyond a partition
 	if got := d.c.sets["a~1"].announcements; len(got) != 1 {
 		t.Errorf("%v", got)
 	}
@@ -406,7 +406,7 @@ func TestANodeThatIsOverDoesNotComeBackWhenItsSuccessorHasLeft(t *testing.T) {
 	d.joins("a~2", 2)
 	d.says("a~2", at("emqx", "10.0.0.1:1883")...)
 	d.sees("10.0.0.1:1883")
-	d.c.put(wireSet{origin: "a~2", seq: 9, left: true}, d.now)
+	d.c.putSet(wireSet{origin: "a~2", seq: 9, left: true}, d.now)
 	d.c.memberGone("a~2", d.now)
 	d.joins("a~1", 2)
 	d.sees("10.0.0.1:1883 left")

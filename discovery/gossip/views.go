@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// views keeps a view of each service in step with the catalog, and notifies the watchers of a service when its endpoints change. Node.mu
-// guards it, except for watchers, which has its own lock.
+// views keeps a view, the list of endpoints, for each service, and notifies the service's watchers when it changes. Views are computed
+// from the catalog's sets; a set is all announcements of one gossip member. Node.mu guards views, except for watchers, which has a lock.
 type views struct {
 	catalog  *catalog
 	schedule *schedule
@@ -15,7 +15,7 @@ type views struct {
 	watchers  watchers
 }
 
-// refreshIfDue returns when to call it again, or zero if no refresh is scheduled.
+// refreshIfDue returns the time of the next refresh, or zero if none is scheduled.
 func (vs *views) refreshIfDue(now time.Time) time.Time {
 	if due := vs.schedule.refreshAt; !due.IsZero() && !now.Before(due) {
 		vs.refresh(now)
@@ -26,7 +26,7 @@ func (vs *views) refreshIfDue(now time.Time) time.Time {
 // refresh rebuilds the views that may have changed, and notifies watchers.
 func (vs *views) refresh(now time.Time) {
 	vs.schedule.refreshAt = time.Time{}
-	for service := range vs.catalog.dirty {
+	for service := range vs.catalog.dirtyServices {
 		v := vs.byService[service]
 		if v == nil && vs.watchers.any(service) {
 			vs.forService(service, now)
@@ -36,7 +36,7 @@ func (vs *views) refresh(now time.Time) {
 			vs.watchers.notify(service)
 		}
 	}
-	clear(vs.catalog.dirty)
+	clear(vs.catalog.dirtyServices)
 }
 
 // forService returns the view of a service, and creates it when it is first needed. If a new view has endpoints, the watchers are notified
@@ -59,41 +59,42 @@ func (vs *views) expire(now time.Time) {
 		if len(v.current)+len(v.histories) == 0 {
 			delete(vs.byService, service) // it is created again when needed
 		}
-		if !v.due.IsZero() && !now.Before(v.due) {
-			vs.catalog.dirty[service] = true
+		if !v.rebuildAt.IsZero() && !now.Before(v.rebuildAt) {
+			vs.catalog.dirtyServices[service] = true
 		}
 	}
-	if len(vs.catalog.dirty) > 0 {
-		vs.schedule.noteChange(now, 0)
+	if len(vs.catalog.dirtyServices) > 0 {
+		vs.schedule.noteChange(now, immediately)
 	}
 }
 
-// report records what the data path says about an endpoint. It only matters while the endpoint is suspected, and is otherwise ignored.
-func (vs *views) report(service, addr string, set func(*history)) {
+// updateSuspect applies a call of [Node.Failed] or [Node.Works] to an endpoint's history, which is what the view remembers of it. It does
+// nothing unless the view lists the endpoint as Suspected: all its announcers are dead.
+func (vs *views) updateSuspect(service, addr string, update func(*history)) {
 	parsed, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return // not from gossip: its addresses are all IP:port
+		return // The endpoint is not from gossip, whose addresses are all IP:port.
 	}
 	v := vs.byService[service]
 	if v == nil {
 		return
 	}
-	if s := v.histories[parsed]; s != nil && s.in && s.last.State == Suspected {
-		set(s)
-		vs.catalog.dirty[service] = true
-		vs.schedule.noteChange(time.Now(), 0)
+	if h := v.histories[parsed]; h != nil && h.active && h.last.State == Suspected {
+		update(h)
+		vs.catalog.dirtyServices[service] = true
+		vs.schedule.noteChange(time.Now(), immediately)
 	}
 }
 
-// need reports whether the set of a dead node must be kept. That is so if one of its services has no live announcer, because silence must
-// not empty a pool, or if one of its endpoints is known to work.
-func (vs *views) need(s *set, now time.Time) bool {
-	for _, o := range s.announcements {
-		v := vs.forService(o.service, now)
-		if !v.present {
+// needsSet reports whether a dead member's set must be kept: one of its endpoints has worked recently, or one of its services has no live
+// announcer. Losing contact with all agents must not empty a pool.
+func (vs *views) needsSet(s *set, now time.Time) bool {
+	for _, a := range s.announcements {
+		v := vs.forService(a.service, now)
+		if !v.anyPresent {
 			return true
 		}
-		if seen := v.histories[o.addr]; seen != nil && now.Sub(seen.worked) < vs.catalog.limit {
+		if h := v.histories[a.addr]; h != nil && now.Sub(h.workedAt) < vs.catalog.suspectLimit {
 			return true
 		}
 	}

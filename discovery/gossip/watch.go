@@ -31,19 +31,19 @@ func (n *Node) Watch(ctx context.Context, service string, update func([]Endpoint
 	}
 }
 
-// Failed reports that the data path cannot use an endpoint. If it is suspected, it is removed as long as others are present. If it is
-// present, it stays, because the pool's own health decides.
+// Failed reports that the edge cannot use an endpoint. If all its announcers are dead ([Suspected]), it is removed, provided that a live
+// member announces another endpoint of the service. Otherwise it stays, and the pool's own health checks decide about it.
 func (n *Node) Failed(service, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.views.report(service, addr, func(s *history) { s.failed, s.worked = true, time.Time{} })
+	n.views.updateSuspect(service, addr, func(h *history) { h.failed, h.workedAt = true, time.Time{} })
 }
 
-// Works reports that the data path can use an endpoint. If it is suspected, it stays for another [Options].SuspectLimit.
+// Works reports that the edge can use an endpoint. If it is suspected, it stays for another [Options].SuspectLimit.
 func (n *Node) Works(service, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.views.report(service, addr, func(s *history) { s.failed, s.worked = false, time.Now() })
+	n.views.updateSuspect(service, addr, func(h *history) { h.failed, h.workedAt = false, time.Now() })
 }
 
 // watchers notifies goroutines that wait for a name to change.

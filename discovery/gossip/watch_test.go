@@ -17,7 +17,7 @@ func TestReadingEndpointsDoesNotHideAChangeFromWatchers(t *testing.T) {
 	changed, stop := n.views.watchers.add("emqx")
 	defer stop()
 	n.mu.Lock()
-	n.catalog.put(wireSet{origin: "other~1", seq: 1, announcements: []announcement{{service: "emqx", addr: netip.MustParseAddrPort("10.0.0.1:1883"), weight: 1}}}, time.Now())
+	n.catalog.putSet(wireSet{origin: "other~1", seq: 1, announcements: []announcement{{service: "emqx", addr: netip.MustParseAddrPort("10.0.0.1:1883"), weight: 1}}}, time.Now())
 	n.mu.Unlock()
 	if known := n.Endpoints("emqx"); len(known) != 1 {
 		t.Fatalf("it knows %v", known)
@@ -38,11 +38,11 @@ func TestAChangeFromTheBeginningIsTheWholeSet(t *testing.T) {
 	one := func(text string) announcement {
 		return announcement{service: "emqx", addr: netip.MustParseAddrPort(text), weight: 1}
 	}
-	c.put(wireSet{origin: "other~1", seq: 1, announcements: []announcement{one("10.0.0.1:1883")}}, time.Now())
-	if news, fetch := c.patch(delta{origin: "other~1", to: 3, changed: []announcement{one("10.0.1.1:1883")}}, time.Now()); !news || fetch {
-		t.Errorf("news %v, to be fetched %v", news, fetch)
+	c.putSet(wireSet{origin: "other~1", seq: 1, announcements: []announcement{one("10.0.0.1:1883")}}, time.Now())
+	if ok, fetch := c.applyDelta(delta{origin: "other~1", to: 3, changed: []announcement{one("10.0.1.1:1883")}}, time.Now()); !ok || fetch {
+		t.Errorf("news %v, to be fetched %v", ok, fetch)
 	}
-	if s := c.sets["other~1"]; s.seq != 3 || len(s.announcements) != 1 || c.announcements != 1 {
-		t.Errorf("%+v, %d in all", s, c.announcements)
+	if s := c.sets["other~1"]; s.seq != 3 || len(s.announcements) != 1 || c.announcementCount != 1 {
+		t.Errorf("%+v, %d in all", s, c.announcementCount)
 	}
 }

@@ -11,34 +11,36 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// format is the version of the messages between nodes. A message consists of the format, its kind and a body. Numbers are uvarints; texts and
-// lists begin with their length. Decoding checks everything that does not depend on the sender.
+// format is the version of the messages between gossip members. A message consists of the format, its kind and a body. Numbers are
+// uvarints; texts and lists begin with their length. Decoding checks syntax and limits, but not whether an endpoint's address is allowed.
 const format = 1
 
+// The kinds of messages. A set is all endpoints that one member, its origin, announces. A sequence number identifies its version.
 const (
-	kindDelta   = 1 + iota // changes in the set of a node
-	kindSets               // whole sets, the answer to kindRequest
-	kindRequest            // sets that the sender lacks
-	kindFacts              // shared records
-	kindState              // all of these, which memberlist exchanges regularly
-	kindDirect             // a payload for one member
+	kindDelta   = 1 + iota // Changes to one set.
+	kindSets               // Whole sets, as in the response to kindRequest.
+	kindRequest            // A request for sets that the sender lacks.
+	kindRecords            // Shared records, such as drains.
+	kindState              // Sets, digests and records, which memberlist exchanges regularly.
+	kindDirect             // A payload for one member.
 )
 
 const (
-	maxSets      = 4096               // of all nodes
-	maxSetSize   = 1 << 20            // bytes of one set
-	maxFacts     = records.MaxRecords // in one message
-	factOverhead = 32                 // bytes of a fact besides its texts, at most
-	packetSize   = 1024               // bytes of a message that has to fit into one UDP packet together with memberlist's own
+	maxSets        = 4096               // Sets in the catalog, or in one message.
+	maxSetSize     = 1 << 20            // Bytes of one set.
+	maxRecords     = records.MaxRecords // Wire records in one message.
+	recordOverhead = 32                 // Maximum bytes of a wire record besides its texts.
+	packetSize     = 1024               // Maximum bytes of a broadcast, which shares a UDP packet with memberlist's data.
 )
 
 var errMalformed = errors.New("malformed message")
 
-// delta updates a set with a sequence number from from up to to. From 0 it contains all announcements.
+// delta brings a set to version d.to. A receiver can apply it if it has version d.from or a later one. If d.from is 0, the delta is the
+// whole set. If d.from equals d.to, it has no changes, and only says that this version exists.
 type delta struct {
 	origin   string
-	from, to uint64 // equal: it only announces that to exists
-	left     bool
+	from, to uint64
+	left     bool // The origin has left the cluster.
 	changed  []announcement
 	removed  []endpointKey
 }
@@ -47,12 +49,12 @@ type delta struct {
 type wireSet struct {
 	origin        string
 	seq           uint64
-	left          bool          // its node left; then there are no announcements
-	age           time.Duration // how long the node has not been alive, as far as the sender knows
+	left          bool          // The origin has left, so there are no announcements.
+	age           time.Duration // How long the origin has been dead, as far as the sender knows.
 	announcements []announcement
 }
 
-// digest announces that a set exists.
+// digest names a version of a set, without its content.
 type digest struct {
 	origin string
 	seq    uint64
@@ -64,11 +66,11 @@ type request struct {
 	have []digest
 }
 
-// state is what two nodes exchange when they join, and regularly after that.
+// state is what two members exchange when they join, and regularly after that.
 type state struct {
 	sets    []wireSet
 	digests []digest
-	facts   []wireFact
+	records []wireRecord
 }
 
 // direct is a message from [Node.Send].
@@ -77,13 +79,13 @@ type direct struct {
 	payload []byte
 }
 
-// wireFact is the form in which all versions exchange a record. See wireForm.
-type wireFact struct {
+// wireRecord is the form in which all releases of mqedge exchange a shared record. See wireForm.
+type wireRecord struct {
 	kind, key string
 	value     []byte
 	owner     string
 	stamp     uint64
-	ttl       time.Duration // remaining
+	ttl       time.Duration // The remaining time to live.
 	deleted   bool
 	secret    bool
 }
@@ -97,18 +99,20 @@ func encodeDelta(d delta) []byte {
 	b = binary.AppendUvarint(b, d.to)
 	b = appendBool(b, d.left)
 	b = appendList(b, d.changed, appendAnnouncement)
-	return appendList(b, d.removed, func(b []byte, p endpointKey) []byte {
-		return appendAddr(appendText(b, p.service), p.addr)
+	return appendList(b, d.removed, func(b []byte, key endpointKey) []byte {
+		return appendAddr(appendText(b, key.service), key.addr)
 	})
 }
 
 func encodeSets(sets []wireSet) []byte { return appendList(header(kindSets), sets, appendSet) }
 
-func encodeRequest(w request) []byte {
-	return appendList(appendText(header(kindRequest), w.from), w.have, appendDigest)
+func encodeRequest(r request) []byte {
+	return appendList(appendText(header(kindRequest), r.from), r.have, appendDigest)
 }
 
-func encodeFacts(facts []wireFact) []byte { return appendList(header(kindFacts), facts, appendFact) }
+func encodeRecords(list []wireRecord) []byte {
+	return appendList(header(kindRecords), list, appendRecord)
+}
 
 func encodeDirect(m direct) []byte {
 	return appendText(appendText(header(kindDirect), m.from), m.payload)
@@ -117,7 +121,7 @@ func encodeDirect(m direct) []byte {
 func encodeState(s state) []byte {
 	b := appendList(header(kindState), s.sets, appendSet)
 	b = appendList(b, s.digests, appendDigest)
-	return appendList(b, s.facts, appendFact)
+	return appendList(b, s.records, appendRecord)
 }
 
 func appendList[T any](b []byte, list []T, one func([]byte, T) []byte) []byte {
@@ -143,11 +147,11 @@ func appendAddr(b []byte, a netip.AddrPort) []byte {
 	return binary.BigEndian.AppendUint16(appendText(b, a.Addr().AsSlice()), a.Port())
 }
 
-func appendAnnouncement(b []byte, o announcement) []byte {
-	b = appendAddr(appendText(b, o.service), o.addr)
-	b = binary.AppendUvarint(b, uint64(o.weight))
-	b = append(b, byte(o.health))
-	for _, pairs := range []map[string]string{o.tags, o.facts} {
+func appendAnnouncement(b []byte, a announcement) []byte {
+	b = appendAddr(appendText(b, a.service), a.addr)
+	b = binary.AppendUvarint(b, uint64(a.weight))
+	b = append(b, byte(a.health))
+	for _, pairs := range []map[string]string{a.tags, a.facts} {
 		b = appendList(b, slices.Sorted(maps.Keys(pairs)), func(b []byte, k string) []byte {
 			return appendText(appendText(b, k), pairs[k])
 		})
@@ -166,10 +170,10 @@ func appendDigest(b []byte, d digest) []byte {
 	return binary.AppendUvarint(appendText(b, d.origin), d.seq)
 }
 
-func appendFact(b []byte, f wireFact) []byte {
-	b = appendText(appendText(b, f.kind), f.key)
-	b = appendText(b, f.value)
-	b = binary.AppendUvarint(appendText(b, f.owner), f.stamp)
-	b = binary.AppendUvarint(b, uint64(f.ttl.Milliseconds()))
-	return appendBool(appendBool(b, f.deleted), f.secret)
+func appendRecord(b []byte, w wireRecord) []byte {
+	b = appendText(appendText(b, w.kind), w.key)
+	b = appendText(b, w.value)
+	b = binary.AppendUvarint(appendText(b, w.owner), w.stamp)
+	b = binary.AppendUvarint(b, uint64(w.ttl.Milliseconds()))
+	return appendBool(appendBool(b, w.deleted), w.secret)
 }

@@ -22,14 +22,14 @@ func sampleMessages(t testing.TB) [][]byte {
 	}
 	sets := []wireSet{{origin: "a~1", seq: 7, age: time.Minute, announcements: announcements}, {origin: "b~1", seq: 2, left: true}}
 	digests := []digest{{"c~1", 9}}
-	facts := []wireFact{{kind: "drain", key: "x", value: []byte{0, 1}, owner: "a~1", stamp: 1 << 60, ttl: time.Hour, secret: true}}
+	wireRecords := []wireRecord{{kind: "drain", key: "x", value: []byte{0, 1}, owner: "a~1", stamp: 1 << 60, ttl: time.Hour, secret: true}}
 	return [][]byte{
 		encodeDelta(delta{origin: "a~1", from: 3, to: 7, changed: announcements, removed: []endpointKey{announcements[0].key()}}),
 		encodeSets(sets),
 		encodeRequest(request{"a~1", digests}),
-		encodeFacts(facts),
+		encodeRecords(wireRecords),
 		encodeDirect(direct{"a~1", []byte("payload")}),
-		encodeState(state{sets, digests, facts}),
+		encodeState(state{sets, digests, wireRecords}),
 	}
 }
 
@@ -41,8 +41,8 @@ func encodeAny(message any) []byte {
 		return encodeSets(m)
 	case request:
 		return encodeRequest(m)
-	case []wireFact:
-		return encodeFacts(m)
+	case []wireRecord:
+		return encodeRecords(m)
 	case direct:
 		return encodeDirect(m)
 	case state:
@@ -92,14 +92,14 @@ func FuzzDecode(f *testing.F) {
 		d := delegate{n}
 		d.NotifyMsg(b)
 		d.MergeRemoteState(b, false)
-		n.turn(time.Now())
+		n.runDue(time.Now())
 		n.mu.Lock()
 		announcements := 0
 		for _, s := range n.catalog.sets {
 			announcements += len(s.announcements)
 		}
-		if announcements != n.catalog.announcements || announcements > maxAllAnnouncements || len(n.catalog.sets) > maxSets {
-			t.Errorf("%d announcements, counted %d; %d sets", announcements, n.catalog.announcements, len(n.catalog.sets))
+		if announcements != n.catalog.announcementCount || announcements > maxAllAnnouncements || len(n.catalog.sets) > maxSets {
+			t.Errorf("%d announcements, counted %d; %d sets", announcements, n.catalog.announcementCount, len(n.catalog.sets))
 		}
 		n.mu.Unlock()
 		m, err := decode(b)
