@@ -19,7 +19,7 @@ const (
 	cloneInterval = 4 * time.Second
 	// cloneTimeout limits a probe. It is below EMQX's proxy_protocol_timeout, as probe.Ping requires.
 	cloneTimeout = 2 * time.Second
-	// maxCloneProbes limits the concurrent probes, since a whole fleet may have one file.
+	// maxCloneProbes limits the concurrent probes, since a whole fleet may have the same agent configuration.
 	maxCloneProbes = 32
 	// maxNamedHosts limits the hosts that a problem names.
 	maxNamedHosts = 10
@@ -68,8 +68,8 @@ func (c *clones) search(ctx context.Context) {
 	c.found = found
 }
 
-// withoutRetired leaves out the hosts that were drained in favour of another one. If all are drained, it keeps them, because a drain of
-// the shared name has that effect.
+// withoutRetired leaves out the hosts that were drained in favour of another one. If all are drained, it keeps them, because draining
+// the shared node name drains every host.
 func withoutRetired(hosts []host) []host {
 	serving := slicesx.Filter(hosts, func(h host) bool {
 		return slices.ContainsFunc(h.endpoints, func(e balancer.EndpointStatus) bool { return !e.Drained })

@@ -12,16 +12,18 @@ import (
 // reportEvery is how often gossip gets the health of suspected endpoints.
 const reportEvery = 2 * time.Second
 
-// reportHealth tells gossip regularly which suspected endpoints work.
+// reportHealth regularly tells gossip which suspected endpoints work. An endpoint is suspected when all gossip members that announced it
+// are dead. Perhaps only its agent has died, so gossip relies on the pool's connections to keep or remove the endpoint.
 func (s *Source) reportHealth(ctx context.Context) {
-	connects := make(map[string]uint64) // successful ones, to suspected endpoints
+	connects := make(map[string]uint64)
 	for beat.Sleep(ctx, beat.Until(reportEvery)) {
 		connects = s.reportHealthOnce(connects)
 	}
 }
 
-// reportHealthOnce gets the successful connects to suspected endpoints as they were the last time, and returns those of now.
-func (s *Source) reportHealthOnce(before map[string]uint64) map[string]uint64 {
+// reportHealthOnce reports a suspected endpoint as failed if the pool has it down, and as working if it has open or new connections. It
+// returns each one's total of successful connects, by address, which the next call needs as previous.
+func (s *Source) reportHealthOnce(previous map[string]uint64) map[string]uint64 {
 	node, service := s.options.Node, s.options.Service
 	connects := make(map[string]uint64)
 	var status []balancer.EndpointStatus
@@ -39,11 +41,12 @@ func (s *Source) reportHealthOnce(before map[string]uint64) map[string]uint64 {
 		e := status[i]
 		succeeded := e.ConnectsTotal - min(e.FailuresTotal, e.ConnectsTotal)
 		connects[ep.Addr] = succeeded
-		earlier, seen := before[ep.Addr]
+		succeededBefore, seen := previous[ep.Addr]
+		hasNewConnects := seen && succeeded > succeededBefore
 		switch {
 		case !e.Up:
 			node.Failed(service, ep.Addr)
-		case seen && succeeded > earlier, e.Connections > 0: // the kernel closes connections to a dead host
+		case hasNewConnects, e.Connections > 0: // An open connection is a sign of life, because the kernel closes those to a dead host.
 			node.Works(service, ep.Addr)
 		}
 	}

@@ -9,7 +9,8 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
-// host is a machine with announced endpoints of one node. It is known by its IP addresses, because clones may also share their host name.
+// host is a machine with announced endpoints of one EMQX node. Several hosts for one node name may be clones, such as copied VMs.
+// Clones may also share their host name, so a host is identified by its IP addresses.
 type host struct {
 	label     string       // How messages name it.
 	ips       []netip.Addr // Those of its endpoints, and of the agents that announce them.

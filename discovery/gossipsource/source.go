@@ -17,29 +17,29 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-// learnTime is how long a new node may take to learn all endpoints that the one before knew.
+// learnTime is how long a new gossip.Node, as after an upgrade, may take to learn all endpoints that its predecessor knew.
 const learnTime = 10 * time.Second
 
-// Source finds the endpoints that are announced for a service.
+// Source reports the endpoints that gossip members announce for a service. Its gossip.Node is the local member, not an EMQX node.
 type Source struct {
-	options Options
-	clones  clones
-	report  func(discovery.Report)
+	options    Options
+	clones     clones // Detects an EMQX node name that several hosts announce.
+	sendReport func(discovery.Report)
 
-	mu         sync.Mutex
-	announced  map[string]gossip.Endpoint // All endpoints of the latest update, by address. It is nil before the first.
-	current    discovery.Report           // Those of them that are not withdrawn.
-	kept       discovery.Report           // The endpoints that the previous node knew, and this one does not yet.
-	learnUntil time.Time                  // Until then, a new node may not know all announcements.
-	reported   discovery.Report           // The latest report, which at first is that of the previous source.
+	mu           sync.Mutex
+	announced    map[string]gossip.Endpoint // All endpoints of the latest update, by address. It is nil before the first.
+	discovered   discovery.Report           // The announced endpoints that are not withdrawn.
+	inherited    discovery.Report           // The endpoints that the previous gossip.Node knew, and this one does not yet.
+	learnUntil   time.Time                  // Until then, a new gossip.Node may not know all announcements.
+	latestReport discovery.Report           // The latest report, which at first is that of the previous source.
 
-	// Of update alone, by address.
-	differ map[string]bool // endpoints that expect another PROXY header than they get
+	// The addresses of the endpoints whose announced send_proxy differs from the upstream's. Only update uses this, so it needs no lock.
+	proxyMismatches map[string]bool
 }
 
-// Settings say what a [Source] does. They are comparable: with other settings it is another one.
+// Settings say what a [Source] does. A reload compares them, and replaces the Source if they have changed.
 type Settings struct {
-	Member    string // name of the node; no two nodes have the same
+	Member    string // The unique name of the gossip.Node.
 	Service   string
 	SendProxy string // as in the configuration: off, v1 or v2
 }
@@ -49,7 +49,7 @@ type Options struct {
 	Node     *gossip.Node
 	Upstream string
 	Pool     *balancer.Pool
-	// Prober finds out which of the hosts that announce the same node really have it.
+	// Prober finds out which of the hosts that announce the same EMQX node really run it.
 	Prober balancer.Prober
 	// Reported is called after each update. It must not block.
 	Reported func()
@@ -73,7 +73,7 @@ func (s *Source) Run(ctx context.Context, previous discovery.Report, report func
 	s.begin(previous, report)
 	var all sync.WaitGroup
 	all.Go(func() { s.reportHealth(ctx) })
-	all.Go(func() { s.endKeeping(ctx) })
+	all.Go(func() { s.expireInherited(ctx) })
 	all.Go(func() { s.clones.run(ctx) })
 	s.options.Node.Watch(ctx, s.options.Service, s.update)
 	all.Wait()
@@ -82,49 +82,51 @@ func (s *Source) Run(ctx context.Context, previous discovery.Report, report func
 func (s *Source) begin(previous discovery.Report, report func(discovery.Report)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.reported, s.report = previous, report
+	s.latestReport, s.sendReport = previous, report
 	if !s.options.KeepKnown {
 		return
 	}
 	s.learnUntil = time.Now().Add(learnTime)
 	if previous.IsFor(s.options.Service) {
-		s.kept = previous
+		s.inherited = previous
 	}
 }
 
 func (s *Source) update(endpoints []gossip.Endpoint) {
 	endpoints = slices.Clone(endpoints)
 	for i := range endpoints {
-		endpoints[i] = announce.Interpret(endpoints[i])
+		endpoints[i] = announce.Interpret(endpoints[i]) // Fill in the name, the EMQX node and the container's state from Facts.
 	}
 	before := s.apply(endpoints)
 	s.logWithdrawals(before, endpoints)
 	s.options.Reported()
-	s.compareProxy(endpoints)
+	s.warnOfProxyMismatches(endpoints)
 }
 
 // apply reports the announced endpoints, and returns those that were announced before.
 func (s *Source) apply(endpoints []gossip.Endpoint) (before map[string]gossip.Endpoint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	current := discovery.Report{Ready: gossip.Usable(endpoints)}
+	discovered := discovery.Report{Ready: gossip.Usable(endpoints)}
 	announced := make(map[string]gossip.Endpoint, len(endpoints))
-	s.reported.Statuses = make(map[string]discovery.Status, len(endpoints))
+	s.latestReport.Statuses = make(map[string]discovery.Status, len(endpoints))
 	for _, ep := range endpoints {
 		announced[ep.Addr] = ep
-		s.reported.Statuses[ep.Addr] = statusOf(ep)
-		if ep.State != gossip.Left && !slices.Contains(current.Ready, ep.Endpoint) {
-			current.Unready = append(current.Unready, ep.Endpoint)
+		s.latestReport.Statuses[ep.Addr] = statusOf(ep)
+		if ep.State != gossip.Left && !slices.Contains(discovered.Ready, ep.Endpoint) {
+			discovered.Unready = append(discovered.Unready, ep.Endpoint)
 			s.noteOutage(ep)
 		}
 	}
-	kept := discovery.Report{Ready: without(s.kept.Ready, announced), Unready: without(s.kept.Unready, announced)}
-	// Nothing differs until the first endpoint is known, so after a reload the pool keeps the endpoints of the previous source until then.
-	if !current.HasSameEndpoints(s.current) || !kept.HasSameEndpoints(s.kept) {
-		s.current, s.kept = current, kept
+	inherited := discovery.Report{Ready: without(s.inherited.Ready, announced), Unready: without(s.inherited.Unready, announced)}
+	// Nothing changes until gossip knows an endpoint, because s.discovered starts empty. So s.latestReport keeps the previous source's
+	// endpoints until then.
+	changed := !discovered.HasSameEndpoints(s.discovered) || !inherited.HasSameEndpoints(s.inherited)
+	if changed {
+		s.discovered, s.inherited = discovered, inherited
 		s.replaceEndpoints()
 	}
-	s.report(s.reported)
+	s.sendReport(s.latestReport)
 	before, s.announced = s.announced, announced
 	return before
 }
@@ -137,7 +139,8 @@ func without(endpoints []balancer.Endpoint, announced map[string]gossip.Endpoint
 	})
 }
 
-// statusOf says whether an endpoint is withdrawn, and what would keep it out of the pool.
+// statusOf returns an endpoint's status. Absence and Failing are ignored while the endpoint is in the pool, so the default case may set
+// them for every healthy endpoint. A healthy endpoint is absent only if gossip holds it back for flapping.
 func statusOf(ep gossip.Endpoint) discovery.Status {
 	status := discovery.Status{Presence: discovery.Announced}
 	switch {
@@ -153,7 +156,8 @@ func statusOf(ep gossip.Endpoint) discovery.Status {
 	return status
 }
 
-// noteOutage tells the pool if an endpoint is about to leave it because it has just gone down. It needs s.mu.
+// noteOutage tells the pool if an endpoint has just been announced as down. The pool tracks repeated outages, and would otherwise see
+// only that the endpoint is removed. The caller holds s.mu.
 func (s *Source) noteOutage(ep gossip.Endpoint) {
 	wasDown := s.announced[ep.Addr].Health == gossip.Down
 	if ep.Health == gossip.Down && !wasDown {
@@ -161,28 +165,28 @@ func (s *Source) noteOutage(ep gossip.Endpoint) {
 	}
 }
 
-// endKeeping gives up endpoints that nobody announced in time.
-func (s *Source) endKeeping(ctx context.Context) {
+// expireInherited waits for learnUntil, and then drops the inherited endpoints, which nobody has announced in time.
+func (s *Source) expireInherited(ctx context.Context) {
 	if !beat.Sleep(ctx, time.Until(s.learnUntil)) {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.current.Ready) > 0 {
+	if len(s.discovered.Ready) > 0 {
 		s.replaceEndpoints()
-		s.report(s.reported)
+		s.sendReport(s.latestReport)
 	}
 }
 
-// replaceEndpoints puts the current and the kept endpoints into the next report. Kept endpoints outlast learnTime while no other one is
-// ready, because silence must not empty a pool. It needs s.mu.
+// replaceEndpoints puts the discovered and the inherited endpoints into s.latestReport. Inherited ones outlast learnTime while no other is
+// ready, because losing contact with the agents must not empty a pool. It needs s.mu.
 func (s *Source) replaceEndpoints() {
-	if len(s.current.Ready) > 0 && !time.Now().Before(s.learnUntil) {
-		s.kept = discovery.Report{}
+	if len(s.discovered.Ready) > 0 && !time.Now().Before(s.learnUntil) {
+		s.inherited = discovery.Report{}
 	}
-	s.reported.Query = s.options.Service
-	s.reported.Ready = discovery.Merge(s.current.Ready, s.kept.Ready)
-	s.reported.Unready = discovery.Merge(s.current.Unready, s.kept.Unready)
+	s.latestReport.Query = s.options.Service
+	s.latestReport.Ready = discovery.Merge(s.discovered.Ready, s.inherited.Ready)
+	s.latestReport.Unready = discovery.Merge(s.discovered.Unready, s.inherited.Unready)
 }
 
 // logWithdrawals logs the endpoints that were withdrawn or are back.
@@ -214,7 +218,7 @@ func (s *Source) AnnouncedAs(addr string) (health gossip.Health, announced bool)
 	return ep.Health, known && ep.State == gossip.Present
 }
 
-// Problems returns a problem for each node that runs on several hosts, and one if the endpoints are left from another service.
+// Problems returns a problem for each EMQX node that runs on several hosts, and one if the endpoints are left from another service.
 // A nil Source has none.
 func (s *Source) Problems() []problem.Problem {
 	if s == nil {
@@ -229,26 +233,27 @@ func (s *Source) staleEndpoints() []problem.Problem {
 	defer s.mu.Unlock()
 	o := &s.options
 	isLearning := s.announced == nil || time.Now().Before(s.learnUntil)
-	isStale := !s.reported.IsFor(o.Service) && len(s.reported.Ready) > 0
+	isStale := !s.latestReport.IsFor(o.Service) && len(s.latestReport.Ready) > 0
 	if isLearning || !isStale {
 		return nil
 	}
 	text := fmt.Sprintf("upstream %s finds no announcement of the gossip service %s, so the last known endpoints of the service %s stay in use "+
-		"until a restart", o.Upstream, o.Service, s.reported.Query)
+		"until a restart", o.Upstream, o.Service, s.latestReport.Query)
 	p := problem.New(problem.DiscoveryFailing, problem.UpstreamSubject(o.Upstream)+" gossip", text)
 	return []problem.Problem{p.WithRemedy("correct upstreams." + o.Upstream + ".gossip, or announce the service")}
 }
 
-// compareProxy warns of endpoints that expect another PROXY header than they get.
-func (s *Source) compareProxy(endpoints []gossip.Endpoint) {
-	o, before := &s.options, s.differ
-	s.differ = make(map[string]bool)
+// warnOfProxyMismatches warns of endpoints whose announced send_proxy (PROXY protocol version, or off) differs from the upstream's.
+func (s *Source) warnOfProxyMismatches(endpoints []gossip.Endpoint) {
+	o, before := &s.options, s.proxyMismatches
+	s.proxyMismatches = make(map[string]bool)
 	for _, ep := range endpoints {
 		expects := ep.Facts[announce.FactSendProxy]
-		if expects == "" || expects == o.SendProxy || expects == announce.AnyProxy && o.SendProxy != "off" {
+		matches := expects == o.SendProxy || expects == announce.AnyProxy && o.SendProxy != "off"
+		if expects == "" || matches {
 			continue
 		}
-		s.differ[ep.Addr] = true
+		s.proxyMismatches[ep.Addr] = true
 		if !before[ep.Addr] {
 			o.Log.Warn("the endpoint's announced send_proxy differs from the upstream's send_proxy", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name),
 				"node", balancer.LogName(ep.Node), "announced", expects, "send_proxy", o.SendProxy)
@@ -262,14 +267,14 @@ func (s *Source) Containers() map[string]string {
 	if s == nil {
 		return nil
 	}
-	var in map[string]string
+	var containers map[string]string
 	for _, ep := range s.options.Node.Endpoints(s.options.Service) {
 		if name := ep.Facts[announce.FactContainer]; name != "" {
-			if in == nil {
-				in = make(map[string]string)
+			if containers == nil {
+				containers = make(map[string]string)
 			}
-			in[ep.Addr] = name
+			containers[ep.Addr] = name
 		}
 	}
-	return in
+	return containers
 }

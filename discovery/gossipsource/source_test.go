@@ -59,7 +59,7 @@ func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 		g = g.onNewNode("mqtt")
 		ctx, cancel := context.WithCancel(t.Context())
 		var keeping sync.WaitGroup
-		keeping.Go(func() { g.endKeeping(ctx) })
+		keeping.Go(func() { g.expireInherited(ctx) })
 		g.update(nil)
 		wantPool(t, pool, "nothing is announced yet", "a:1", "b:1", "c:1")
 		time.Sleep(learnTime / 2)
