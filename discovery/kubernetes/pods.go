@@ -21,7 +21,8 @@ type Pod struct {
 	Namespace   string `json:"namespace,omitempty"` // It is empty for the namespace of mqedge's own pod.
 }
 
-// Node returns the name of the pod as a node, such as emqx-0. Names are unique only in a namespace, so another one is appended: emqx-0.green.
+// Node returns the name of the pod as a node, such as emqx-0. Names are unique only in a namespace, so a namespace other than mqedge's own
+// is appended: emqx-0.green.
 func (p Pod) Node() string {
 	if p.Name == "" || p.Namespace == "" {
 		return p.Name

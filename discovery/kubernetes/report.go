@@ -14,6 +14,7 @@ import (
 func (s *Source) Run(ctx context.Context, previous discovery.Report, report func(discovery.Report)) {
 	before := PodsIn(previous)
 	s.watch(ctx, func(pods []Pod) {
+		// The initial pods are not logged. before is also nil if the Service has lost all its pods, but that loss has set LastChange.
 		if isFirstAnswer := before == nil && s.o.LastChange().IsZero(); !isFirstAnswer {
 			s.logChanges(before, pods)
 		}
@@ -53,6 +54,7 @@ func PodsIn(r discovery.Report) (pods []Pod) {
 	return pods
 }
 
+// status returns the pod's status. Absence and Failing are ignored while the pod is in the pool, so they can be set even for a healthy pod.
 func (p Pod) status() discovery.Status {
 	if p.Terminating {
 		return discovery.Status{Presence: discovery.Withdrawn, UID: p.UID, Absence: "pod is terminating"}

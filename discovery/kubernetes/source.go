@@ -32,17 +32,19 @@ type Options struct {
 	Log       *slog.Logger // Nil means none.
 
 	// [Source.Run] requires these, and [Source.Check] does not.
-	Pool       *balancer.Pool   // It has the numbers of connections for the log.
-	LastChange func() time.Time // [discovery.Inventory.Changed], which tells the first pods from those that return to an empty Service.
-	Reported   func()           // It is called after each report, and must not block.
+	Pool *balancer.Pool // It is used only to log each pod's number of connections.
+	// LastChange returns when the ready pods last changed; see [discovery.Inventory.Changed]. Finding the first pods leaves it zero, but
+	// losing pods sets it. So Run can tell the initial pods, which it does not log, from pods that return to an emptied Service.
+	LastChange func() time.Time
+	Reported   func() // It is called after each report, and must not block.
 }
 
 // Source finds the pods of a Service.
 type Source struct {
-	o       Options
-	podLog  *slog.Logger // Unlike o.Log, it does not name the Service.
-	cluster cluster
-	foreign string // The namespace of the Service, unless it is that of the service account.
+	o                Options
+	podLog           *slog.Logger // Unlike o.Log, it does not name the Service.
+	cluster          cluster
+	foreignNamespace string // The namespace of the Service, unless it is that of the service account.
 	// preferIPv6 is set if the API server has an IPv6 address. That is the cluster's primary family, which this pod has for certain.
 	preferIPv6 bool
 	trouble    atomic.Value // A string; see Trouble.
@@ -64,7 +66,7 @@ func New(o Options) (*Source, error) {
 		return nil, err
 	}
 	foreign := o.Namespace
-	if own, _ := cluster.read("namespace"); own == foreign { // The file is needed only if the options have no namespace.
+	if own, _ := cluster.read("namespace"); own == foreign { // The file may be missing if the options name a namespace.
 		foreign = ""
 	}
 	if o.Log == nil {
@@ -73,11 +75,11 @@ func New(o Options) (*Source, error) {
 	podLog := o.Log
 	o.Log = o.Log.With("service", o.Namespace+"/"+o.Service)
 	server, _ := netip.ParseAddrPort(cluster.address) // A host name means IPv4.
-	return &Source{o: o, podLog: podLog, cluster: cluster, foreign: foreign, preferIPv6: server.Addr().Is6()}, nil
+	return &Source{o: o, podLog: podLog, cluster: cluster, foreignNamespace: foreign, preferIPv6: server.Addr().Is6()}, nil
 }
 
 // watch follows the Service until ctx ends, and calls update with all pods whenever they change. It does not call update before the first
-// answer, nor while the API server is away or the port cannot be chosen. update must not change the pods.
+// answer, nor while the API server is unreachable or the port cannot be chosen. update must not change the pods.
 func (s *Source) watch(ctx context.Context, update func([]Pod)) {
 	r := &run{Source: s, update: update}
 	var pause time.Duration
@@ -88,7 +90,7 @@ func (s *Source) watch(ctx context.Context, update func([]Pod)) {
 			return
 		}
 		if !isRoutine(err) {
-			r.failed(err)
+			r.logRequestError(err)
 		}
 		pause = nextPause(pause, time.Since(began))
 		if !beat.Sleep(ctx, max(pause/2, retryAfter(err))+rand.N(pause/2)) { // Varied, so that edges do not all return at once.
@@ -106,7 +108,7 @@ func (s *Source) Trouble() string {
 	return text
 }
 
-// Check returns the pods, or the problem that Run would log. It also tests the permission to watch.
+// Check returns the pods, or the error that Run would log. It also tests the permission to watch.
 func (s *Source) Check(ctx context.Context) ([]Pod, error) {
 	c, err := newClient(s.cluster, s.o.Namespace, s.o.Service)
 	if err != nil {
@@ -133,7 +135,7 @@ func (s *Source) pods(all map[string]slice) ([]Pod, error) {
 	}
 	pods, err := podsOf(all, s.o.Port, s.preferIPv6)
 	for i := range pods {
-		pods[i].Namespace = s.foreign
+		pods[i].Namespace = s.foreignNamespace
 	}
 	return pods, err
 }
@@ -151,10 +153,10 @@ type run struct {
 	*Source
 	update func([]Pod)
 
-	current  []Pod
-	reported bool
-	failure  error  // The latest failure of a request that was logged; nil while requests succeed.
-	problem  string // The latest problem with the Service that was logged.
+	current        []Pod
+	reported       bool
+	requestErr     error  // The latest logged error of an API request; nil while requests succeed.
+	serviceErrText string // The latest logged reason why the Service is unusable, or "".
 }
 
 // listAndWatch reports the pods and their changes until the watch ends. Its error is never nil.
@@ -177,9 +179,9 @@ func (r *run) listAndWatch(ctx context.Context) error {
 		return err
 	}
 	defer w.Close()
-	if r.failure != nil {
-		r.failure = nil
-		r.publish()
+	if r.requestErr != nil {
+		r.requestErr = nil
+		r.updateTrouble()
 		r.o.Log.Info("requests to the Kubernetes API succeed again", "pods", len(r.current))
 	}
 	for {
@@ -195,35 +197,37 @@ func (r *run) report(all map[string]slice) {
 	pods, err := r.pods(all)
 	switch {
 	case err == nil:
-		r.problem = ""
-		r.publish()
-	case err.Error() != r.problem:
-		r.problem = err.Error()
-		r.publish()
+		r.serviceErrText = ""
+		r.updateTrouble()
+	case err.Error() != r.serviceErrText:
+		r.serviceErrText = err.Error()
+		r.updateTrouble()
 		r.o.Log.Warn("cannot use the Kubernetes Service", "error", err)
 	}
-	// The pods of a deleted Service are dropped, because nothing would tell when other pods get their addresses.
-	if err != nil && !errors.Is(err, errNoSlices) || r.reported && slices.Equal(pods, r.current) {
+	// After an error, the previous pods stay in use, unless the Service was deleted. Unrelated pods could then reuse the previous pods' IP
+	// addresses, and no event would tell us.
+	keepPreviousPods := err != nil && !errors.Is(err, errNoSlices)
+	if keepPreviousPods || r.reported && slices.Equal(pods, r.current) {
 		return
 	}
 	r.current, r.reported = pods, true
 	r.update(pods)
 }
 
-// failed logs that requests have begun to fail, or fail with another status.
-func (r *run) failed(err error) {
-	if r.failure == nil || statusCode(err) != statusCode(r.failure) {
-		r.failure = err
-		r.publish()
+// logRequestError logs that requests have begun to fail, or fail with another status.
+func (r *run) logRequestError(err error) {
+	if r.requestErr == nil || statusCode(err) != statusCode(r.requestErr) {
+		r.requestErr = err
+		r.updateTrouble()
 		r.o.Log.Warn("request to the Kubernetes API failed; the last answer stays in use", "error", err)
 	}
 }
 
-// publish sets what [Source.Trouble] returns.
-func (r *run) publish() {
-	text := r.problem
-	if r.failure != nil {
-		text = r.failure.Error()
+// updateTrouble sets what [Source.Trouble] returns: the request error, or else the Service's error.
+func (r *run) updateTrouble() {
+	text := r.serviceErrText
+	if r.requestErr != nil {
+		text = r.requestErr.Error()
 	}
 	r.trouble.Store(text)
 }
