@@ -24,15 +24,15 @@ import (
 
 // adminServer serves the admin address.
 type adminServer struct {
-	config   configs.Admin
-	listener *adminListener
-	from     *sockets.Inherited // nil: it was opened by this process
-	ended    chan struct{}      // closed when it has stopped answering
+	config    configs.Admin
+	listener  *adminListener
+	inherited *sockets.Inherited // Nil if this process has opened the socket.
+	ended     chan struct{}      // Closed when the server has stopped answering.
 }
 
 func (p *planner) useAdmin() (err error) {
-	c, o, upgrades, inForce := p.g.config.Admin, p.admin, p.upgrades, p.g.inForce
-	if c.Bind == "" || p.g.awaits(sockets.Admin, "") {
+	c, o, upgrades, committed := p.g.config.Admin, p.admin, p.upgrades, p.g.committed
+	if c.Bind == "" || p.g.awaitsAdmin() {
 		return nil
 	}
 	previous := p.old.admin
@@ -42,18 +42,19 @@ func (p *planner) useAdmin() (err error) {
 		Open:  p.openAdmin,
 		Configure: func(a *adminServer) {
 			if previous != nil && previous != a {
-				previous.listener.Mute() // It would apply the previous tokens, and close the last connections without a response.
+				// If the replaced server kept accepting, it would apply the old tokens, and drop its last connections without a response.
+				previous.listener.Mute()
 			}
 		},
 		Run: func(ctx context.Context, a *adminServer) {
 			// Components start during the commit, which cannot fail. Until the first commit has ended there is no configuration to report on,
 			// so requests wait in the socket's queue. With a socket from systemd, some are usually there already.
-			<-inForce
+			<-committed
 			upgrades.AwaitRelease(ctx) // During an upgrade the old process responds until it has released the address.
 			a.serve(ctx, o)
 		},
 		Close:  func(a *adminServer) { a.listener.Close() },
-		Linger: forOverlap[*adminServer], // it may have the request that caused the reload
+		Linger: lingerBriefly[*adminServer], // It may be answering the request that caused the reload.
 	})
 	if err != nil {
 		return fmt.Errorf("admin.bind: %w", err)
@@ -70,8 +71,8 @@ func (a *adminServer) logAddress(log *slog.Logger) {
 
 // save passes the socket on to the next process.
 func (a *adminServer) save(h *handover.State) error {
-	if a.from.Held() {
-		return nil // It is among the inherited sockets.
+	if a.inherited.Held() {
+		return nil // [sockets.Set.Save] passes on systemd's sockets.
 	}
 	return sockets.Pass(h, sockets.Admin, a.config.Bind, a.listener)
 }
@@ -82,11 +83,12 @@ func (p *planner) openAdmin(replaced *adminServer) (*adminServer, error) {
 	a := &adminServer{config: c, ended: make(chan struct{})}
 	var l *net.TCPListener
 	var err error
-	if replaced != nil && replaced.config.Bind == c.Bind { // only the protection changed
-		a.from = replaced.from
+	key := c.Bind                                          // As in save.
+	if replaced != nil && replaced.config.Bind == c.Bind { // Only the token settings have changed.
+		a.inherited = replaced.inherited
 		l, err = duplicate(replaced.listener.TCPListener)
-	} else if a.from = p.inheritedSockets.Find(sockets.Admin, sockets.AdminName, c.Bind, c.Bind, p.taken()); a.from != nil {
-		l, err = a.from.Listen()
+	} else if a.inherited = p.inheritedSockets.Find(sockets.Admin, sockets.AdminName, key, c.Bind, p.takenSockets()); a.inherited != nil {
+		l, err = a.inherited.Listen()
 	} else {
 		l, err = proxy.Listen(c.Bind)
 	}
@@ -105,7 +107,7 @@ func (a *adminServer) serve(ctx context.Context, o admin.Options) {
 	go func() {
 		select {
 		case <-a.listener.muted:
-			beat.Sleep(ctx, overlap)
+			beat.Sleep(ctx, briefGrace)
 			cancel()
 		case <-ctx.Done():
 		}
@@ -124,14 +126,15 @@ func duplicate(l *net.TCPListener) (*net.TCPListener, error) {
 		return nil, err
 	}
 	defer f.Close()
-	again, err := net.FileListener(f)
+	second, err := net.FileListener(f)
 	if err != nil {
 		return nil, err
 	}
-	return again.(*net.TCPListener), nil
+	return second.(*net.TCPListener), nil
 }
 
-// adminListener can stop accepting while its server still answers. A server that shuts down closes connections whose request it has not read yet.
+// adminListener can be muted: it stops accepting, while its HTTP server keeps running. Shutting the server down at once would close the
+// accepted connections whose request it has not read yet.
 type adminListener struct {
 	*net.TCPListener
 	mute   sync.Once
@@ -159,7 +162,7 @@ func (l *adminListener) Accept() (net.Conn, error) {
 	}
 	select {
 	case <-l.muted:
-		<-l.closed
+		<-l.closed // An error from Accept would end the server.
 	default:
 	}
 	return nil, err
@@ -169,13 +172,13 @@ func (l *adminListener) Close() error {
 	l.close.Do(func() { close(l.closed) })
 	err := l.TCPListener.Close()
 	if errors.Is(err, net.ErrClosed) {
-		return nil // by Mute
+		return nil // Mute has closed it.
 	}
 	return err
 }
 
-// commit returns the revision that the Go tool recorded in the program, or "".
-func commit() string {
+// vcsRevision returns the revision that the Go tool recorded in the program, or "".
+func vcsRevision() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return ""

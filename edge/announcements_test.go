@@ -46,7 +46,7 @@ gossip: {bind: "127.0.0.1:0", announce: [{service: back, address: %[2]q, check: 
 		broker.Close()
 		<-done
 	})
-	h.readiness.ask() // The first regular check of the upstream may be a whole interval away.
+	h.readiness.markAsked() // The first regular check of the upstream may be a whole interval away.
 	var packets [2][]byte
 	for i := range packets {
 		select {

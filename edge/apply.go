@@ -13,28 +13,28 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 )
 
-// overlap is how long some replaced components continue beside their successor: the access log for connections that are just ending, the admin server for the
-// request that caused the reload.
-const overlap = time.Second
+// briefGrace is the time for work that is just finishing. For example, a replaced access log or admin server keeps running this long.
+const briefGrace = time.Second
 
-// apply puts a configuration that has just been read in force, unless it has errors.
+// apply builds and installs a [generation], which is a configuration with its running components.
 func (e *Edge) apply(components *component.Set, c *configs.Config, problems configs.Problems) error {
 	if problems.Err() != nil {
 		return &ConfigError{problems}
 	}
 	old := e.current.Load()
 	if err := e.files.ReserveComponents(old.addedMemory(c)); err != nil {
-		return fmt.Errorf("adding listeners, upstreams and endpoints is %w", err)
+		return fmt.Errorf("adding listeners, upstreams and endpoints is %w", err) // "... is postponed for lack of memory"
 	}
 	g := old.next(c)
-	g.reads++ // Certificate files are read again, too.
+	g.loadCount++ // A new count replaces the certificate stores, which rereads their files.
 	identity := containerIdentity(c, e.options.ConfigFile)
-	if old.config == nil && e.options.Predecessor == nil {
-		e.journal.Configure(c.Log.Level, c.Log.Format) // The process may have to wait, and logs why.
+	if coldStart := old.config == nil && e.options.Predecessor == nil; coldStart {
+		e.journal.Configure(c.Log.Level, c.Log.Format) // The waits below log their reasons.
+		// If the same edge already serves in another container, this process must wait for an upgrade.
 		if waiter := e.successors.Claim(identity); waiter != nil {
 			return &MustWaitError{waiter}
 		}
-		g.awaited = e.addresses.awaitStart(c)
+		g.awaited = e.addresses.awaitStart(c) // Bind addresses that another process still holds are opened later.
 	} else {
 		g.awaited = e.addresses.stillAwaited(c)
 	}
@@ -57,7 +57,7 @@ func (e *Edge) install(components *component.Set, g *generation) error {
 		return err
 	}
 	e.commit(components, p.plan, g)
-	e.inheritedSockets.Settle(g.inUse(), e.log)
+	e.inheritedSockets.Settle(g.inheritedInUse(), e.log) // Close the unused ones, except systemd's.
 	return nil
 }
 
@@ -73,7 +73,7 @@ func (e *Edge) newPlanner(components *component.Set, g *generation) *planner {
 
 // version describes this process for the admin address.
 func (e *Edge) version() admin.Version {
-	v := admin.Version{Version: e.options.Version, Commit: commit(), Go: runtime.Version(), Started: e.started}
+	v := admin.Version{Version: e.options.Version, Commit: vcsRevision(), Go: runtime.Version(), Started: e.started}
 	if !e.options.InContainer {
 		v.Program = e.options.Program
 	}
@@ -88,9 +88,10 @@ func (e *Edge) commit(components *component.Set, plan *component.Plan, g *genera
 	e.journal.Configure(g.config.Log.Level, g.config.Log.Format)
 	e.journal.Forward(syslogOptions(g.config.Log.Syslog, "process"))
 	plan.Commit()
-	g.fallible = component.Current[fallible](components)
-	g.departed = component.Departed[*proxy.Listener](components)
-	for _, l := range g.departed {
+	g.problemReporters = component.Current[fallible](components)
+	// A departed component has been removed from the configuration, but may still have connections.
+	g.departedListeners = component.Departed[*proxy.Listener](components)
+	for _, l := range g.departedListeners {
 		l.LogTo(g.accessLog)
 	}
 	for name := range e.current.Load().listeners {
@@ -99,7 +100,8 @@ func (e *Edge) commit(components *component.Set, plan *component.Plan, g *genera
 		}
 	}
 	g.departedPools = component.Departed[*balancer.Pool](components)
-	e.maintenance.Configure(func() { e.path.SetRemoved(g.departedPools, g.departed) }, time.Now())
+	// The callback runs under the maintenance coordinator's lock.
+	e.maintenance.Configure(func() { e.dataPath.SetRemoved(g.departedPools, g.departedListeners) }, time.Now())
 	e.current.Store(g)
-	close(g.inForce)
+	close(g.committed)
 }

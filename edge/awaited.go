@@ -19,58 +19,65 @@ import (
 const (
 	// claimEvery is the time between two attempts to get an address of another process.
 	claimEvery = 50 * time.Millisecond
-	// listenAgain is the pause after a failure to use an address that has become free.
-	listenAgain = 2 * time.Second
-	// endingWithin is how long a process that ends may take until it reports that it drains, and a killed one until its addresses are free.
-	endingWithin = 5 * time.Second
-	// askTimeout applies to a request to the admin address.
-	askTimeout = time.Second
+	// listenRetryDelay is the pause after a failure to use an address that has become free.
+	listenRetryDelay = 2 * time.Second
+	// otherProcessTimeout is how long a start waits for the process that has its addresses to free them, or to report that it is draining.
+	otherProcessTimeout = 5 * time.Second
+	// readyzTimeout limits a request to the other process.
+	readyzTimeout = time.Second
 	// reasonDraining is the response of a draining process to /readyz. Other processes, of any version, have only this text to go on.
 	reasonDraining = "draining"
 	// remindEvery is the time between two log messages about addresses that are still taken.
 	remindEvery = time.Minute
 )
 
-// addressWaiter waits for configured addresses that another process still has: at the start until this one can serve somebody, and then
-// in the background for the others.
+// addressWaiter lets mqedge start while another process, usually a draining mqedge, still has some of the configured addresses. These are
+// the awaited addresses. awaitStart blocks until enough of them are free to serve clients, and claim takes the rest in the background.
 type addressWaiter struct {
 	life       *lifecycle
-	current    *inForce
+	current    *currentGeneration
 	inherited  *sockets.Set
 	findHolder func(addr string) string // It may be nil.
 	install    func(*component.Set, *generation) error
 	log        *slog.Logger
 }
 
+const anyAddress = ""
+
 func (g *generation) awaits(r sockets.Role, addr string) bool {
 	return sockets.Awaits(g.awaited, r, addr)
 }
 
-func (g *generation) awaitsGossip() bool { return g.awaits(sockets.GossipStreams, "") }
+func (g *generation) awaitsGossip() bool { return g.awaits(sockets.GossipStreams, anyAddress) }
 
-// awaitStart returns when this process can serve clients, with the addresses that it does not get yet. A process that drains has closed its MQTT listeners, but
-// answers EMQX's hooks until it ends.
+func (g *generation) awaitsAdmin() bool { return g.awaits(sockets.Admin, anyAddress) }
+
+// awaitStart blocks until this process can serve clients, and returns the addresses that are still taken. For example, a draining process
+// has closed its MQTT listeners, but keeps the address for EMQX's hooks until it ends.
 //
-// For a second instance that was started by mistake no address is free, and the process at the admin address does not drain. Then awaitStart returns nothing, and
-// opening the addresses fails with an error that explains it.
+// If a process that is not draining has the admin address, or addresses without which this one cannot serve, this one may be a second
+// instance that was started by mistake. awaitStart then returns nil after otherProcessTimeout, so that opening the addresses fails with an
+// error that explains the conflict.
 func (w *addressWaiter) awaitStart(c *configs.Config) []sockets.Awaited {
 	logged := false
-	for alone := time.Now(); ; time.Sleep(claimEvery) {
-		taken := slices.DeleteFunc(w.own(c), sockets.Awaited.Free)
+	for waitingSince := time.Now(); ; time.Sleep(claimEvery) {
+		taken := slices.DeleteFunc(w.addressesToOpen(c), sockets.Awaited.Free)
 		if len(taken) == 0 {
 			return nil
 		}
-		drains := answersDraining(c.Admin.Bind)
-		if drains {
-			alone = time.Now()
+		otherDraining := answersDraining(c.Admin.Bind)
+		if otherDraining {
+			waitingSince = time.Now()
 		}
-		if serves(c, taken, drains) && (drains || !sockets.Awaits(taken, sockets.Admin, "")) {
+		maybeSecondInstance := !otherDraining && sockets.Awaits(taken, sockets.Admin, anyAddress)
+		if canServe(c, taken, otherDraining) && !maybeSecondInstance {
 			for _, a := range taken {
-				w.log.Warn("address is in use by another process; mqedge will listen on it as soon as it is free", "key", a.Key, "address", a.Addr, "draining", drains, "holder", w.holder(a.Addr, drains))
+				w.log.Warn("address is in use by another process; mqedge will listen on it as soon as it is free",
+					"key", a.Key, "address", a.Addr, "draining", otherDraining, "holder", w.holder(a.Addr, otherDraining))
 			}
 			return taken
 		}
-		if time.Since(alone) > endingWithin {
+		if time.Since(waitingSince) > otherProcessTimeout {
 			return nil
 		}
 		if !logged {
@@ -80,7 +87,7 @@ func (w *addressWaiter) awaitStart(c *configs.Config) []sockets.Awaited {
 				keys = append(keys, a.Key)
 			}
 			w.log.Warn("cannot start yet: required addresses are in use by other processes", "addresses", addressesOf(taken),
-				"keys", slices.Compact(keys), "draining", drains)
+				"keys", slices.Compact(keys), "draining", otherDraining)
 		}
 	}
 }
@@ -89,13 +96,14 @@ func (w *addressWaiter) awaitStart(c *configs.Config) []sockets.Awaited {
 // waiting for them, but not for new ones.
 func (w *addressWaiter) stillAwaited(c *configs.Config) []sockets.Awaited {
 	current := w.current.Load()
-	return slices.DeleteFunc(w.own(c), func(a sockets.Awaited) bool { return !current.awaits(a.Role, a.Addr) })
+	return slices.DeleteFunc(w.addressesToOpen(c), func(a sockets.Awaited) bool { return !current.awaits(a.Role, a.Addr) })
 }
 
-// holder names the process that has an address. It does not search for a draining one: that could take a second, as it may have a million files.
-func (w *addressWaiter) holder(addr string, drains bool) string {
+// holder names the process that has an address. It skips the search for a draining mqedge, because scanning that process's open files,
+// perhaps a million, could take a second.
+func (w *addressWaiter) holder(addr string, otherDraining bool) string {
 	switch {
-	case drains:
+	case otherDraining:
 		return "another mqedge process that is draining"
 	case w.findHolder == nil:
 		return ""
@@ -103,8 +111,8 @@ func (w *addressWaiter) holder(addr string, drains bool) string {
 	return w.findHolder(addr)
 }
 
-// own returns the addresses that this process has to open itself: not those from systemd, and not port 0.
-func (w *addressWaiter) own(c *configs.Config) []sockets.Awaited {
+// addressesToOpen returns the addresses that this process has to open itself: not those from systemd, and not port 0.
+func (w *addressWaiter) addressesToOpen(c *configs.Config) []sockets.Awaited {
 	var out []sockets.Awaited
 	var used []*sockets.Inherited
 	add := func(owner string, a sockets.Awaited) {
@@ -128,13 +136,13 @@ func (w *addressWaiter) own(c *configs.Config) []sockets.Awaited {
 	return out
 }
 
-// serves reports whether a process can serve anybody without the addresses that are taken. If a process that drains has the gossip port,
-// this one gets the announced endpoints from it.
-func serves(c *configs.Config, taken []sockets.Awaited, drains bool) bool {
-	if sockets.Awaits(taken, sockets.GossipStreams, "") && !drains {
+// canServe reports whether this process can serve any client without the taken addresses. If a draining process has the gossip port,
+// this one fetches the announced endpoints from that process.
+func canServe(c *configs.Config, taken []sockets.Awaited, otherDraining bool) bool {
+	if sockets.Awaits(taken, sockets.GossipStreams, anyAddress) && !otherDraining {
 		for _, u := range c.Upstreams {
 			if u.Gossip != "" {
-				return false // it would have no endpoints
+				return false // The upstream would have no endpoints.
 			}
 		}
 	}
@@ -151,10 +159,10 @@ func answersDraining(addr string) bool {
 	if addr == "" {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), readyzTimeout)
 	defer cancel()
-	var not *admin.NotReadyError
-	return errors.As(admin.NewClient(addr).Health(ctx), &not) && not.Reason == reasonDraining
+	var notReady *admin.NotReadyError
+	return errors.As(admin.NewClient(addr).Health(ctx), &notReady) && notReady.Reason == reasonDraining
 }
 
 // claim listens on the awaited addresses as they become free, until it has all of them or the process drains.
@@ -167,7 +175,7 @@ func (w *addressWaiter) claim(ctx context.Context) {
 			return
 		case err != nil && !errors.Is(err, errUpgrading):
 			w.log.Error("cannot listen yet on addresses that have become free; retrying", "error", err)
-			beat.Sleep(ctx, listenAgain)
+			beat.Sleep(ctx, listenRetryDelay)
 		case time.Since(reminded) > remindEvery:
 			reminded = time.Now()
 			w.log.Warn("configured addresses are still in use by other processes; find them with `ss -ltnp`", "addresses", addressesOf(awaited))
@@ -199,14 +207,14 @@ func (w *addressWaiter) claimFree(components *component.Set) error {
 		w.log.Info("address has become free; now listening on it", "key", a.Key, "address", a.Addr)
 	}
 	if old.admin == nil {
-		g.admin.logAddress(w.log)
+		g.admin.logAddress(w.log) // It does nothing if g.admin is nil.
 	}
 	return nil
 }
 
-func addressesOf(of []sockets.Awaited) []string {
+func addressesOf(awaited []sockets.Awaited) []string {
 	var out []string
-	for _, a := range of {
+	for _, a := range awaited {
 		out = append(out, a.Addr)
 	}
 	return out

@@ -18,13 +18,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// stateTimeout is how long an upstream of hooks may take to return its state.
+// stateTimeout is how long a hook upstream may take to return its state.
 const stateTimeout = 2 * time.Second
 
-// calls serves the gRPC calls of an upstream. A reload keeps its connections and what it knows of providers.
+// calls serves the gRPC calls of an upstream. A reload keeps its connections and the state of its hook servers.
 type calls struct {
-	carrier *carrier.Carrier // nil until commit
-	aware   bool             // of hooks
+	carrier      *carrier.Carrier // It relays the calls on one event loop. It is nil until the first Configure.
+	handlesHooks bool             // The upstream has an exhook section.
 }
 
 // Add implements [proxy.Calls].
@@ -43,7 +43,7 @@ func (c *calls) Carrier() *carrier.Carrier { return c.carrier }
 // Problem implements [fallible].
 func (c *calls) Problem() error { return c.carrier.Problem() }
 
-// state returns what is known of the hooks, for the next process; nil without any. c may be nil.
+// state encodes the registered hooks and the known EMQX nodes for the next process. It returns nil unless c handles hooks. c may be nil.
 func (c *calls) state() json.RawMessage {
 	if c == nil {
 		return nil
@@ -53,7 +53,7 @@ func (c *calls) state() json.RawMessage {
 	return c.carrier.State(ctx)
 }
 
-// hookStates returns what is known of the hooks, by upstream.
+// hookStates returns the [calls.state] of each hook upstream, by name.
 func (g *generation) hookStates() map[string]json.RawMessage {
 	states := make(map[string]json.RawMessage)
 	for name, up := range g.upstreams {
@@ -69,22 +69,22 @@ func (up *upstreamPlan) useCalls() (err error) {
 		return nil
 	}
 	u := up.config
-	var before json.RawMessage
+	var inherited json.RawMessage
 	up.calls, err = component.Use(up.plan, component.Spec[*calls]{
 		Name: up.component("calls"), Settings: u.ExHook != nil,
-		State: component.Carry(&before, (*calls).state, "upstreams", up.name, "hooks"),
-		Open:  func(*calls) (*calls, error) { return &calls{aware: u.ExHook != nil}, nil },
+		State: component.Carry(&inherited, (*calls).state, "upstreams", up.name, "hooks"),
+		Open:  func(*calls) (*calls, error) { return &calls{handlesHooks: u.ExHook != nil}, nil },
 		Configure: func(c *calls) {
 			s := callSettings(u, up.relay, up.dialer)
 			if c.carrier != nil {
 				c.carrier.Configure(s)
 				return
 			}
-			c.carrier = carrier.New(up.relay, up.g.callLoops, exhook.Options{
-				Name: up.name, Pool: up.pool, Logger: up.log, State: before, Settings: s, Observed: up.hookGate.Wake,
-				HoldNotifications: up.incoming.holdNotifications(up.name, c, before),
+			c.carrier = carrier.New(up.relay, up.g.nextCallLoop, exhook.Options{
+				Name: up.name, Pool: up.pool, Logger: up.log, State: inherited, Settings: s, Observed: up.hookGate.Wake,
+				HoldNotifications: up.incoming.holdNotifications(up.name, c, inherited),
 			})
-			up.g.callLoops++
+			up.g.nextCallLoop++
 		},
 		Run:    func(ctx context.Context, c *calls) { c.carrier.Run(ctx) },
 		Linger: up.finishCalls,
@@ -96,8 +96,9 @@ func (up *upstreamPlan) useCalls() (err error) {
 func callSettings(u *configs.Upstream, r *relay.Relay, d dial.Dialer) exhook.Settings {
 	d.TCP = callTCPOptions(u.TCP)
 	s := exhook.Settings{
-		TLS: d.TLS != nil, Authority: d.AuthorityOf, Calls: d.Calls, HashHeader: u.HashMetadata, Retries: max(u.Tries-1, 0),
-		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return d.DialHTTP2(ctx, r, addr) },
+		TLS: d.TLS != nil, Authority: d.AuthorityOf, HashHeader: u.HashMetadata, Retries: max(u.Tries-1, 0),
+		Calls: d.Calls, // Added headers and a path prefix.
+		Dial:  func(ctx context.Context, addr string) (net.Conn, error) { return d.DialHTTP2(ctx, r, addr) },
 	}
 	if u.ExHook != nil {
 		s.Retries, s.Hooks = u.ExHook.Retries, hookSettings(u.ExHook)
@@ -117,7 +118,7 @@ func hookSettings(x *configs.ExHook) *exhook.Hooks {
 			hook.MessagePublish:     fallback(hook.MessagePublish, x.OnFailure.Publish),
 		},
 	}
-	h.Configured = specs(x)
+	h.Configured = hookSpecs(x)
 	for _, name := range x.EarlyAck {
 		if named, ok := hook.Named(hook.V3, name); ok {
 			h.EarlyAck = append(h.EarlyAck, named)
@@ -132,7 +133,7 @@ func hookSettings(x *configs.ExHook) *exhook.Hooks {
 	return h
 }
 
-func specs(x *configs.ExHook) []hook.Spec {
+func hookSpecs(x *configs.ExHook) []hook.Spec {
 	var list []hook.Spec
 	for _, spec := range x.Hooks {
 		list = append(list, hook.Spec{Name: spec.Name, Topics: slices.Clone(spec.Topics)})
@@ -149,8 +150,8 @@ func fallback(h hook.Hook, word string) hook.Fallback {
 	return f
 }
 
-// callFacts returns, by upstream, the counts of the gRPC calls that are not hooks, and whether calls wait without any progress.
-func (g *generation) callFacts() (others map[string]exhook.OtherCalls, stalled map[string]bool) {
+// nonHookAndStalledCalls returns, by upstream, the counts of the gRPC calls that are not hooks, and whether calls wait without progress.
+func (g *generation) nonHookAndStalledCalls() (others map[string]exhook.OtherCalls, stalled map[string]bool) {
 	others, stalled = make(map[string]exhook.OtherCalls), make(map[string]bool)
 	for name, up := range g.upstreams {
 		if up.calls != nil {

@@ -16,7 +16,8 @@ import (
 // Challenge tests the endpoints of a target with a wrong password. The other endpoints are tested only if the target accepts it, so the
 // restart of a healthy node causes no failed login at another node.
 func (c *control) Challenge(ctx context.Context, t intent.Target) (admin.Challenge, error) {
-	f, err := c.maintenance.Exchange().Fitness(ctx, t, true, time.Now())
+	const onlyThisEdge = true
+	f, err := c.maintenance.Exchange().Fitness(ctx, t, onlyThisEdge, time.Now())
 	if err != nil {
 		return admin.Challenge{}, err
 	}
@@ -36,7 +37,8 @@ func (c *control) Challenge(ctx context.Context, t intent.Target) (admin.Challen
 	return admin.Challenge{Endpoints: append(targeted, others...)}, nil
 }
 
-// challengeEach challenges the selected endpoints at the same time. It skips those of an upstream that is not to be challenged.
+// challengeEach challenges the selected endpoints at the same time. It omits empty results, which Send returns for upstreams outside
+// [planner.challengedUpstreams].
 func (c *control) challengeEach(
 	ctx context.Context, endpoints []maintenance.EndpointFitness, selected func(maintenance.EndpointFitness) bool,
 ) []admin.ChallengedEndpoint {

@@ -18,8 +18,8 @@ func (e *Edge) Successors() *container.Registry { return e.successors }
 
 // containerIdentity returns what another container must have in common with this one to replace it.
 //
-// The admin address does not count, and the gossip address only for an agent. An edge and an agent whose files both have the default ports
-// must fail with an address in use, and not replace each other.
+// The identity omits the admin address, and has the gossip address only for an agent without listeners. Otherwise an edge and an
+// agent that both use the default ports could replace each other, instead of failing with an address in use.
 func containerIdentity(c *configs.Config, configFile string) container.Identity {
 	var addresses []string
 	for _, l := range c.Listeners {

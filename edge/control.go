@@ -25,7 +25,7 @@ const containerStartsWithin = 3 * time.Second
 
 // control passes the commands of the admin server to the parts that carry them out. It implements [admin.Control].
 type control struct {
-	current     *inForce
+	current     *currentGeneration
 	maintenance *maintenance.Coordinator
 	challenger  *challenge.Challenger
 	reloader    *reloader
@@ -55,7 +55,7 @@ func (c *control) Upgrade(ctx context.Context) error {
 	arriving, cancel := context.WithTimeout(ctx, containerStartsWithin)
 	defer cancel()
 	c.successors.AwaitCandidate(arriving)
-	if ctx.Err() != nil { // The command has ended, for example with its container. That is no failed upgrade.
+	if ctx.Err() != nil { // The caller has gone, perhaps because its container stopped. Do not count a failed upgrade.
 		return ctx.Err()
 	}
 	return c.upgrade(ctx)
@@ -73,7 +73,7 @@ func (c *control) Stop(context.Context) error {
 
 func (c *control) Kick(clientID string) int {
 	n := 0
-	for _, l := range c.current.all() {
+	for _, l := range c.current.allListeners() {
 		n += l.Kick(clientID)
 	}
 	return n
@@ -128,82 +128,91 @@ func (c *control) KickGroup(ctx context.Context, f group.Filter, o admin.KickOpt
 
 func (c *control) Unblock(f group.Filter) error { return c.maintenance.Unban(f, time.Now()) }
 
-// settable returns the indexes of the routes whose share can be set by hand, by upstream. For an upstream that is the route with a share, or else the one for all
-// clients, so that a route for some test clients may lead there, too. If there are several, none is meant.
-func settable(l *configs.Listener) map[string]int {
-	shares, others := make(map[string][]int), make(map[string][]int)
+// settableRoutes returns, by upstream, the index of the route whose share `mqedge route` changes. It prefers a route with a share below
+// 100 % to a route for all clients. An upstream with several equally good routes is left out as ambiguous.
+func settableRoutes(l *configs.Listener) map[string]int {
+	withShare, forAllClients := make(map[string][]int), make(map[string][]int)
 	for i := range l.Routes {
 		r := &l.Routes[i]
 		if r.Upstream == "" {
 			continue
 		}
 		switch shareOf(r) {
-		case 0:
+		case noShare: // The route takes all clients that meet its other conditions, such as test clients.
 		case route.All:
-			others[r.Upstream] = append(others[r.Upstream], i)
+			forAllClients[r.Upstream] = append(forAllClients[r.Upstream], i)
 		default:
-			shares[r.Upstream] = append(shares[r.Upstream], i)
+			withShare[r.Upstream] = append(withShare[r.Upstream], i)
 		}
 	}
 	found := make(map[string]int)
-	for _, candidates := range []map[string][]int{others, shares} {
-		for upstream, at := range candidates {
-			if delete(found, upstream); len(at) == 1 {
-				found[upstream] = at[0]
+	for _, candidates := range []map[string][]int{forAllClients, withShare} { // The second overrides the first.
+		for upstream, indexes := range candidates {
+			if len(indexes) == 1 {
+				found[upstream] = indexes[0]
+			} else {
+				delete(found, upstream)
 			}
 		}
 	}
 	return found
 }
 
-// SetShare sets the share of a route by hand.
+const unitsPerPercent = 1000 // Statistics and results use percent, but [route.Share] uses thousandths of a percent.
+
+// SetShare overrides the percentage of clients that a route takes. A nil how.Share restores the share in the configuration file.
 func (c *control) SetShare(ctx context.Context, listener, upstream string, how admin.ShareChange) (admin.Rerouting, error) {
 	g := c.current.Load()
 	result := admin.Rerouting{Listener: listener, Upstream: upstream, Over: g.config.Drain.Over.Seconds()}
 	l := g.config.Listeners[listener]
 	if l == nil {
-		return result, fmt.Errorf("there is no listener %.80q (listeners: %s)", listener, listed(slices.Sorted(maps.Keys(g.config.Listeners))))
+		return result, fmt.Errorf("there is no listener %.80q (listeners: %s)",
+			listener, joinOrNone(slices.Sorted(maps.Keys(g.config.Listeners))))
 	}
-	routes := settable(l)
-	at, known := routes[upstream]
+	routes := settableRoutes(l)
+	index, known := routes[upstream]
 	if !known {
 		return result, fmt.Errorf("listener %s does not have exactly one route to %.80q whose share can be set (upstreams with such a route: %s): "+
-			"add `{share: 0%%, upstream: %s}` to its routes", listener, upstream, listed(slices.Sorted(maps.Keys(routes))), upstream)
+			"add `{share: 0%%, upstream: %s}` to its routes", listener, upstream, joinOrNone(slices.Sorted(maps.Keys(routes))), upstream)
 	}
-	inFile := int(l.Routes[at].Share)
-	size := inFile
+	inFile := int(l.Routes[index].Share)
+	newShare := inFile
 	if how.Share != nil {
-		size = *how.Share
+		newShare = *how.Share
 	}
 	stats := g.listeners[listener].proxy.Stats().Routes
-	if len(stats) != len(l.Routes)+1 {
+	if len(stats) != len(l.Routes)+1 { // The last entry is for the clients that match no route.
 		return result, errors.New("the configuration has just been reloaded: try again")
 	}
-	result.Before, result.Share = stats[at].Share, float64(size)/1000
-	total := size
+	result.Before, result.Share = stats[index].Share, float64(newShare)/unitsPerPercent
+	total := newShare
 	for i, r := range stats[:len(stats)-1] {
-		if s := int(r.Share*1000 + 0.5); i != at && s < int(route.All) && l.Routes[i].Group() == l.Routes[at].Group() {
-			total += s
+		// Routes with the same Group have the same conditions, so their shares add up. A route at 100 % just takes the rest.
+		share := int(r.Share*unitsPerPercent + 0.5)
+		isOtherPartialShare := i != index && share < int(route.All)
+		if isOtherPartialShare && l.Routes[i].Group() == l.Routes[index].Group() {
+			total += share
 		}
 	}
-	if size < int(route.All) && total > int(route.All) {
-		return result, fmt.Errorf("the shares of listener %s would add up to %g%%: set this share to at most %g%%", listener, float64(total)/1000, float64(int(route.All)-total+size)/1000)
+	if newShare < int(route.All) && total > int(route.All) {
+		return result, fmt.Errorf("the shares of listener %s would add up to %g%%: set this share to at most %g%%",
+			listener, float64(total)/unitsPerPercent, float64(int(route.All)-total+newShare)/unitsPerPercent)
 	}
 	r := intent.Route{Listener: listener, Upstream: upstream}
-	clients, outcome, err := c.maintenance.SetShare(r, size, inFile, how.Local, time.Now())
+	clients, outcome, err := c.maintenance.SetShare(r, newShare, inFile, how.Local, time.Now())
 	if err != nil {
 		return result, err
 	}
 	result.Edges, result.Clients, result.Unsaved = 1, clients, outcome.Unsaved
 	if !how.Local {
-		edges, clients := c.maintenance.AwaitFollowers(ctx, r)
+		edges, clients := c.maintenance.AwaitFollowers(ctx, r) // Followers are the other edges.
 		result.Edges += edges
 		result.Clients += clients
 	}
 	return result, nil
 }
 
-func listed(names []string) string {
+func joinOrNone(names []string) string {
 	if len(names) == 0 {
 		return "none"
 	}

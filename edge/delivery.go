@@ -11,11 +11,12 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 )
 
-// useDelivery adds the delivery checks. They come before the sockets accept clients, so that inherited verdicts apply to the first one.
+// useDelivery adds the delivery checks. They start before the sockets accept, so that the previous process's results apply even to the
+// first client.
 func (p *planner) useDelivery() error {
 	var checked []string
-	var followers []*upstream // MQTT upstreams without their own check, such as the one for the WebSocket ports of the same nodes.
-	var pools []*balancer.Pool
+	var unchecked []*upstream // MQTT upstreams without their own check, such as the one for the WebSocket ports of the same nodes.
+	var uncheckedPools []*balancer.Pool
 	for _, name := range slices.Sorted(maps.Keys(p.g.upstreams)) {
 		if !p.g.served.Used(name) {
 			continue // Only a listener says whether the endpoints expect MQTT or WebSocket.
@@ -23,28 +24,29 @@ func (p *planner) useDelivery() error {
 		if p.g.config.Upstreams[name].Health.Delivery != nil {
 			checked = append(checked, name)
 		} else if up := p.g.upstreams[name]; p.g.served.MQTT(name) {
-			followers, pools = append(followers, up), append(pools, up.pool)
+			unchecked, uncheckedPools = append(unchecked, up), append(uncheckedPools, up.pool)
 		}
 	}
 	for _, name := range checked {
-		check, err := p.useDeliveryOf(name, pools)
+		check, err := p.useDeliveryOf(name, uncheckedPools)
 		if err != nil {
 			return err
 		}
 		p.g.upstreams[name].delivery = check
-		for _, up := range append([]*upstream{p.g.upstreams[name]}, followers...) {
-			up.judgedBy = append(up.judgedBy, check)
+		for _, up := range append([]*upstream{p.g.upstreams[name]}, unchecked...) {
+			up.coveringChecks = append(up.coveringChecks, check)
 		}
 	}
 	return nil
 }
 
-func (p *planner) useDeliveryOf(name string, followers []*balancer.Pool) (*delivery.Check, error) {
+func (p *planner) useDeliveryOf(name string, uncheckedPools []*balancer.Pool) (*delivery.Check, error) {
 	up, d := p.g.upstreams[name], p.g.config.Upstreams[name].Health.Delivery
 	o := delivery.Options{Upstream: name, ClientID: p.probeName + "-delivery", Changed: p.maintenance.Wake, Log: p.log}
 	config := delivery.Config{
 		Account: delivery.Account{Username: d.Username, Password: d.Password, Topic: d.Topic, WebSocket: p.g.served.With(name, string(proxy.MQTTOverWebSocket))},
-		Dialer:  up.dialer, Policy: delivery.Policy(d.OnSplit), Known: up.inventory.Known, Pool: up.pool, Followers: followers,
+		Dialer:  up.dialer, Policy: delivery.Policy(d.OnSplit), Known: up.inventory.Known, Pool: up.pool,
+		Followers: uncheckedPools, // They withhold the same nodes.
 	}
 	return component.Use(p.plan, component.Spec[*delivery.Check]{
 		Name:      "upstreams." + name + ".health.delivery",

@@ -13,13 +13,14 @@ import (
 
 func (s *status) FindDevice(ctx context.Context, clientID string, o maintenance.FindOptions) maintenance.DeviceSearch {
 	found := s.maintenance.Exchange().FindDevice(ctx, clientID, o)
-	if node := s.current.node(); node != nil && hasFailedToJoin(node) {
+	if node := s.current.gossipNode(); node != nil && hasFailedToJoin(node) {
 		found.Add(maintenance.SearchedEdge{Edge: maintenance.UnknownEdges, State: maintenance.Unreachable}, nil)
 	}
 	return found
 }
 
-// hasFailedToJoin reports whether the file names other members, but the node has never reached one, and so does not know their names.
+// hasFailedToJoin reports whether this process's gossip node has tried in vain to join other members. Other edges may then exist
+// whose names it does not know.
 func hasFailedToJoin(node *gossip.Node) bool {
 	return len(node.Members()) <= 1 && slices.ContainsFunc(problem.In(node.Problem()), gossip.MeansAlone)
 }
@@ -31,12 +32,15 @@ func (e *Edge) findDevice(clientID string) maintenance.Device {
 	s, filter := e.status(), group.Filter{ClientID: clientID}
 	total, listed := s.Connections(filter, maintenance.MaxDeviceConnections)
 	found := maintenance.Device{Total: total, Connections: slices.Collect(listed), History: s.DeviceHistory(clientID)}
-	found.Unidentified, _ = s.Connections(filter.Undecided(), 0)
+	const countOnly = 0
+	// Undecided matches the connections whose client id is unknown.
+	found.Unidentified, _ = s.Connections(filter.Undecided(), countOnly)
 	return found
 }
 
-// protectsReads returns admin.protect_reads. Gossip can deliver a request just before the first configuration is in force.
-func (f *inForce) protectsReads() (protects, known bool) {
+// protectsReads returns admin.protect_reads, which also guards searches from other edges. known is false if such a search arrives before
+// the first configuration is in force.
+func (f *currentGeneration) protectsReads() (protects, known bool) {
 	c := f.Load().config
 	if c == nil {
 		return false, false

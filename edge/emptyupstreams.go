@@ -19,7 +19,7 @@ const (
 
 // emptyUpstreams returns the names of the upstreams that a listener uses, and that have no endpoints.
 func (g *generation) emptyUpstreams() []string {
-	return slices.DeleteFunc(g.used(), func(name string) bool { return len(g.upstreams[name].pool.Members()) > 0 })
+	return slices.DeleteFunc(g.usedUpstreams(), func(name string) bool { return len(g.upstreams[name].pool.Members()) > 0 })
 }
 
 // awaitEndpoints returns when no upstream is empty, or after firstDiscovery.

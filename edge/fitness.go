@@ -14,18 +14,20 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
+// Fitness reports the health of the target, such as a node that is to be drained, and of the other endpoints.
 func (c *control) Fitness(ctx context.Context, t intent.Target, local bool) (maintenance.Fitness, error) {
 	f, err := c.maintenance.Exchange().Fitness(ctx, t, local, time.Now())
-	if node := c.current.node(); node != nil && !local && hasFailedToJoin(node) {
+	if node := c.current.gossipNode(); node != nil && !local && hasFailedToJoin(node) {
 		f.Edges = append(f.Edges, maintenance.EdgeFitness{Edge: maintenance.UnknownEdges, State: maintenance.Unreachable})
 	}
 	return f, err
 }
 
-// addChecks implements [maintenance.Options].AddChecks.
+// addChecks adds the results of this edge's health checks to the endpoints of a fitness report. It omits endpoints that have left their
+// upstream, unless a drain still remembers them. known is false until the first configuration is in force.
 func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []maintenance.EndpointFitness, known bool) {
 	g := e.current.Load()
-	if g.config == nil { // Gossip can deliver a request just before the first configuration is in force.
+	if g.config == nil { // Another edge's request can arrive this early.
 		return nil, false
 	}
 	states := g.endpointStates()
@@ -38,14 +40,18 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 		if up == nil || f.Gone && !f.Drained {
 			continue
 		}
-		f.Devices = g.served.MQTT(f.Upstream)
+		mayHaveMQTTClients := g.served.MQTT(f.Upstream)
+		f.Devices = mayHaveMQTTClients
 		f.Delivery = up.deliveryStateOf(f.Endpoint)
 		if !f.Gone {
 			f.Backup = state.Backup
 			f.Down = state.Health == admin.Down
-			f.Unobserved = state.Provider == nil && f.Delivery == nil
+			// mqedge stays connected to gRPC servers (providers) and to nodes with a delivery check, so it notices a stop sooner than probes do.
+			staysConnected := state.Provider != nil || f.Delivery != nil
+			f.Unobserved = !staysConnected
 			f.Probed, f.PassedAgo = !state.Contact.Unchecked, state.Contact.PassedAgo.Seconds()
-			f.Fault = cmp.Or(lackingHooks[key], state.Fault(f.Drained))
+			drainIsNoFault := f.Drained
+			f.Fault = cmp.Or(lackingHooks[key], state.Fault(drainIsNoFault))
 		}
 		checked = append(checked, f)
 	}
@@ -54,7 +60,8 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 }
 
 // withoutUnusedUpstreams leaves out the upstreams that no listener uses, because they get no new clients. It keeps them if the
-// target is in no other upstream, as in a standby cluster. It also keeps doubtful endpoints, about which the commands must warn.
+// target is in no other upstream, as in a standby cluster. It also keeps doubtful endpoints, which may be on the target's node,
+// because the commands must warn of them.
 func (g *generation) withoutUnusedUpstreams(endpoints []maintenance.EndpointFitness) []maintenance.EndpointFitness {
 	used := slicesx.Filter(endpoints, func(f maintenance.EndpointFitness) bool { return g.served.Used(f.Upstream) || f.Doubtful })
 	if slices.ContainsFunc(used, func(f maintenance.EndpointFitness) bool { return f.Targeted }) {
@@ -63,10 +70,11 @@ func (g *generation) withoutUnusedUpstreams(endpoints []maintenance.EndpointFitn
 	return endpoints
 }
 
-// excuseWrongPasswords clears the fault of the other endpoints that only the password challenge withholds. While authentication is turned
-// on node by node, every node that awaits its restart is withheld, and that must not stop the rolling restart.
+// excuseWrongPasswords clears the fault of each endpoint outside the target that is withheld only because it accepts a wrong password.
+// While authentication is turned on node by node, every node that awaits its restart is withheld. That must not stop the rolling restart.
 //
-// The fault stays if no primary endpoint could take the target's clients. Commands of every version then refuse to drain the target.
+// The fault stays if no primary endpoint could take the target's clients, so that `mqedge drain --unless-last` refuses. The edge decides
+// this, because older versions of that command would ignore a new field in the report.
 func excuseWrongPasswords(endpoints []maintenance.EndpointFitness, withheld map[[2]string]string) {
 	takesClients := make(map[string]bool) // By upstream.
 	for _, f := range endpoints {
@@ -76,8 +84,9 @@ func excuseWrongPasswords(endpoints []maintenance.EndpointFitness, withheld map[
 	}
 	for i, f := range endpoints {
 		key := [2]string{f.Upstream, f.Endpoint.Endpoint}
-		onlyChallenged := withheld[key] != "" && strings.HasPrefix(f.Fault, withheld[key]) // A report of missing hooks would replace that text.
-		if onlyChallenged && !f.Down && !f.Targeted && takesClients[f.Upstream] {
+		// If the node also lacked its hooks, Fault would say so instead of beginning with the challenger's reason.
+		onlyWrongPassword := withheld[key] != "" && strings.HasPrefix(f.Fault, withheld[key])
+		if onlyWrongPassword && !f.Down && !f.Targeted && takesClients[f.Upstream] {
 			endpoints[i].Fault = ""
 		}
 	}
@@ -97,7 +106,7 @@ func (g *generation) endpointStates() map[[2]string]admin.Endpoint {
 // deliveryStateOf returns what the delivery check says about the node of an endpoint, or nil. An upstream without a check of its own
 // relies on the first one that knows the node.
 func (up *upstream) deliveryStateOf(e maintenance.Endpoint) *delivery.NodeState {
-	for _, check := range up.judgedBy {
+	for _, check := range up.coveringChecks {
 		if state, known := check.StateOf(e.Node, e.Endpoint); known || check == up.delivery {
 			return &state
 		}

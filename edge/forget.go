@@ -7,9 +7,9 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
-// Forget ends the problem of a dead gossip member on all edges and agents.
+// Forget makes all edges and agents stop reporting a dead gossip member as a problem.
 func (c *control) Forget(member string) (result admin.Forgetting, _ error) {
-	node, now := c.current.node(), time.Now()
+	node, now := c.current.gossipNode(), time.Now()
 	if node == nil {
 		return result, errors.New("there are no members, because the configuration has no gossip section")
 	}
@@ -20,11 +20,12 @@ func (c *control) Forget(member string) (result admin.Forgetting, _ error) {
 	if err != nil {
 		return result, err
 	}
-	result.Laggards = laggards
+	result.Laggards = laggards                         // Members that are unreachable, or whose version cannot forget members.
 	if !errors.Is(outcome.SaveError, errNoStateFile) { // Without a file, a restart cannot bring the member back.
 		result.Unsaved = outcome.Unsaved
 	}
 	for _, m := range result.Forgotten {
+		// Warn if gossip.join still lists the member, unless a newer process has replaced it.
 		if node.Joins(m.Addr) && !m.Replaced {
 			result.InJoin = append(result.InJoin, m.Addr)
 		}

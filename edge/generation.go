@@ -21,34 +21,34 @@ import (
 // generation is one configuration together with the components that serve it. Each reload builds a new generation, which shares the
 // unchanged components with the previous generation. A planner fills in the fields, and [Edge.commit] puts the generation in force.
 type generation struct {
-	config        *configs.Config
-	upstreams     map[string]*upstream
-	listeners     map[string]*listener
-	sockets       map[string]*socket           // The listening sockets, by socketKey.
-	owners        map[*socket]string           // The name of the listener that uses each socket.
-	protocols     map[string]string            // By upstream: the protocol of the first listener, by name, that uses it.
-	served        configs.Served               // By upstream: all protocols with which listeners use it.
-	ownCalls      map[string]forwarded.Calls   // By upstream: the headers and path prefix of mqedge's own gRPC calls.
-	automatic     map[string]*acme.Certificate // The ACME certificates, by the file that stores them.
-	departed      []*proxy.Listener            // Listeners that a reload has removed, but that may still have connections.
-	departedPools []*balancer.Pool             // The pools of removed upstreams, which may still have connections.
-	accessLog     *accesslog.Log               // It is nil without an access log.
-	stateFile     *statefile.File              // It is nil without a state file.
-	admin         *adminServer                 // It is nil if the admin server is off.
-	gossip        *member                      // It is nil without gossip.
-	awaited       []sockets.Awaited            // Configured addresses that a different process still holds.
-	fallible      []fallible                   // The components whose problems the status shows.
-	inForce       chan struct{}                // It is closed when the generation has been put in force.
+	config            *configs.Config
+	upstreams         map[string]*upstream
+	listeners         map[string]*listener
+	sockets           map[string]*socket           // The listening sockets, by socketKey.
+	owners            map[*socket]string           // The name of the listener that uses each socket.
+	protocols         map[string]string            // By upstream: the protocol of the first listener, by name, that uses it.
+	served            configs.Served               // By upstream: all protocols with which listeners use it.
+	ownCalls          map[string]forwarded.Calls   // By upstream: the headers and path prefix of mqedge's own gRPC calls.
+	acmeCerts         map[string]*acme.Certificate // The ACME certificates, by the file that stores them.
+	departedListeners []*proxy.Listener            // Listeners that a reload has removed, but that may still have connections.
+	departedPools     []*balancer.Pool             // The pools of removed upstreams, which may still have connections.
+	accessLog         *accesslog.Log               // It is nil without an access log.
+	stateFile         *statefile.File              // It is nil without a state file.
+	admin             *adminServer                 // It is nil if the admin server is off.
+	gossip            *member                      // It is nil without gossip.
+	awaited           []sockets.Awaited            // Configured addresses that a different process still holds.
+	problemReporters  []fallible                   // The components whose problems the status shows.
+	committed         chan struct{}                // It is closed when the generation has been put in force.
 
-	// reads counts how often a configuration has been read and applied. Components that read files, such as certificate stores, use the
+	// loadCount counts how often a configuration has been read and applied. Components that read files, such as certificate stores, use the
 	// count as their settings. So every reload replaces them, and their files are read again.
-	reads int
-	// callLoops counts the gRPC upstreams that have been created since the start. The count chooses the event loop of the next gRPC
+	loadCount int
+	// nextCallLoop counts the gRPC upstreams that have been created since the start. The count chooses the event loop of the next gRPC
 	// upstream, so that these upstreams are spread over the loops.
-	callLoops int
+	nextCallLoop int
 
-	// slowClients and localPorts return limits of the host, which are read from files. Each function reads only once per generation,
-	// however many listeners and upstreams call it.
+	// slowClients returns how many new connections may wait for their clients' bytes, and localPorts how many source ports the host has.
+	// Each reads the host's files only once per generation.
 	slowClients, localPorts func() int
 }
 
@@ -65,7 +65,7 @@ type listener struct {
 type socket struct {
 	*proxy.Socket
 	component string             // The socket's name as a component.
-	from      *sockets.Inherited // It is nil if this process has opened the socket itself.
+	inherited *sockets.Inherited // It is nil if this process has opened the socket itself.
 }
 
 // next returns the generation that follows g and has the configuration c. The new generation has no components yet.
@@ -79,10 +79,11 @@ func (g *generation) next(c *configs.Config) *generation {
 		protocols: make(map[string]string),
 		served:    c.Served(),
 		ownCalls:  c.OwnCalls(),
-		automatic: make(map[string]*acme.Certificate),
-		inForce:   make(chan struct{}),
+		acmeCerts: make(map[string]*acme.Certificate),
+		committed: make(chan struct{}),
 
-		reads: g.reads, callLoops: g.callLoops, slowClients: sync.OnceValue(limits.SlowClients), localPorts: sync.OnceValue(ports.Available),
+		loadCount: g.loadCount, nextCallLoop: g.nextCallLoop,
+		slowClients: sync.OnceValue(limits.SlowClients), localPorts: sync.OnceValue(ports.Available),
 	}
 	// The names are visited in reverse order, so that the first listener writes last and its protocol wins.
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.Listeners))) {
@@ -111,16 +112,16 @@ func (g *generation) addedMemory(c *configs.Config) int64 {
 	return int64(parts) * perPart
 }
 
-// inUse returns the inherited sockets that the generation's listeners and admin server use.
-func (g *generation) inUse() []*sockets.Inherited {
+// inheritedInUse returns the inherited sockets that the generation's listeners and admin server use.
+func (g *generation) inheritedInUse() []*sockets.Inherited {
 	var out []*sockets.Inherited
 	for _, s := range g.sockets {
-		if s.from != nil {
-			out = append(out, s.from)
+		if s.inherited != nil {
+			out = append(out, s.inherited)
 		}
 	}
-	if g.admin != nil && g.admin.from != nil {
-		out = append(out, g.admin.from)
+	if g.admin != nil && g.admin.inherited != nil {
+		out = append(out, g.admin.inherited)
 	}
 	return out
 }

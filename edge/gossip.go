@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	gossipLeaveTimeout = 6 * time.Second // a little more than the node's own
+	gossipLeaveTimeout = 6 * time.Second // A little more than the timeout of [gossip.Node.Leave].
 	joinTimeout        = 2 * time.Second
-	probeTimeout       = 2 * time.Second // for upstreams without health.active
+	probeTimeout       = 2 * time.Second // For upstreams without health.active.
 )
 
 // The components of gossip.
@@ -31,7 +31,7 @@ const (
 	gossipNode     = "gossip"
 )
 
-// member is this process as a member of gossip.
+// member is this process as a member of gossip. In this file, a node is a [gossip.Node], not an EMQX node.
 type member struct {
 	config    *configs.Gossip
 	node      *gossip.Node
@@ -40,16 +40,17 @@ type member struct {
 
 // useGossip adds the member, if one is configured, and the state that it shares with other edges.
 func (p *planner) useGossip() (err error) {
-	inForce := p.g.inForce
+	committed := p.g.committed
+	// p.peers is a resident: it lives as long as the process. This component only runs its goroutine.
 	_, err = component.Use(p.plan, component.Spec[*peers.State]{
-		Name: gossipShare, Settings: inForce, // it runs anew for each generation
+		Name: gossipShare, Settings: committed, // Every reload has a new channel, and so restarts it.
 		Stateless: "it only runs the state shared with peers, which is a resident",
 		Open:      func(*peers.State) (*peers.State, error) { return p.peers, nil },
-		// The first records arrive before the generation is in force, and the certificates decide which of them are kept.
-		Configure: func(s *peers.State) { s.Serve(slices.Collect(maps.Values(p.g.automatic))) },
+		// Serve registers this edge's ACME certificates. Other members may send theirs before Run begins, and unregistered ones are dropped.
+		Configure: func(s *peers.State) { s.Serve(slices.Collect(maps.Values(p.g.acmeCerts))) },
 		Run: func(ctx context.Context, s *peers.State) {
 			select {
-			case <-inForce:
+			case <-committed:
 				s.Run(ctx)
 			case <-ctx.Done():
 			}
@@ -59,13 +60,13 @@ func (p *planner) useGossip() (err error) {
 		return err
 	}
 	if c := p.g.config.Gossip; c == nil {
-		p.plan.Then(func() { p.peers.Join(peers.Member{}) })
+		p.plan.Then(func() { p.peers.Join(peers.Member{}) }) // The zero value ends any membership.
 	} else if p.g.gossip, err = p.useMember(c); err != nil {
 		return err
 	}
 	upgraded := p.plan.Inherited() != nil
 	p.plan.Then(func() {
-		if m := p.g.gossip; m != nil && p.first() && !upgraded { // after an upgrade the process knows the drains already
+		if m := p.g.gossip; m != nil && p.isFirstConfig() && !upgraded { // After an upgrade, the process already knows the drains.
 			m.waitForOthers()
 		}
 		p.peers.Configure(peersConfig(p.g))
@@ -76,13 +77,13 @@ func (p *planner) useGossip() (err error) {
 func (p *planner) useMember(c *configs.Gossip) (*member, error) {
 	m := &member{config: c}
 	var announced announce.Config
-	var before announce.Handover
+	var inherited announce.Handover
 	var err error
 	m.announcer, err = component.Use(p.plan, component.Spec[*announce.Announcer]{
 		Name:  gossipAnnounce,
-		State: component.Carry(&before, (*announce.Announcer).Handover, "gossip"),
+		State: component.Carry(&inherited, (*announce.Announcer).Handover, "gossip"),
 		Open: func(*announce.Announcer) (*announce.Announcer, error) {
-			return announce.New(announce.Options{Log: p.log, ClientID: p.probeName + "/announced", Before: before}), nil
+			return announce.New(announce.Options{Log: p.log, ClientID: p.probeName + "/announced", Before: inherited}), nil
 		},
 		Configure: func(a *announce.Announcer) { a.Configure(announced) },
 		Run:       func(ctx context.Context, a *announce.Announcer) { a.Run(ctx) },
@@ -90,7 +91,7 @@ func (p *planner) useMember(c *configs.Gossip) (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.node, err = p.useNode(c); err != nil {
+	if m.node, err = p.useGossipNode(c); err != nil {
 		return nil, err
 	}
 	announced, err = p.announcements(c, m.node)
@@ -100,6 +101,7 @@ func (p *planner) useMember(c *configs.Gossip) (*member, error) {
 // waitForOthers waits for what other members know, such as drains, before the first client is served. They may be down, so it
 // does not wait for long.
 func (m *member) waitForOthers() {
+	// Even without gossip.join, an observer polls the process that still has the gossip port.
 	if len(m.config.Join) == 0 && !m.node.Observes() {
 		return
 	}
@@ -123,14 +125,14 @@ func (p *planner) announcements(c *configs.Gossip, node *gossip.Node) (announce.
 	}
 	type settings struct {
 		configs.Docker
-		member string // its address is that of containers on the host's network
+		nodeName string // The Docker watcher uses the node's address, so a new node needs a new watcher.
 	}
 	var err error
 	a.Docker, err = component.Use(p.plan, component.Spec[*docker.Agent]{
 		Name: "gossip.docker", Settings: settings{*c.Docker, node.Name()},
-		Stateless: "the announcer passes on the containers",
+		Stateless: "the announcer passes on the containers", // Why an upgrade passes nothing on.
 		Open: func(*docker.Agent) (*docker.Agent, error) {
-			host, _ := netip.ParseAddr(c.Docker.Host) // if it is empty, the address of the node is used
+			host, _ := netip.ParseAddr(c.Docker.Host) // If empty, the node's address is used.
 			return docker.New(docker.Options{
 				Socket: c.Docker.Socket, Host: host, Log: p.log,
 				Own: func() netip.Addr { return node.Addr().Addr() },
@@ -158,7 +160,7 @@ func announcedEndpoint(c configs.Announcement) announce.Endpoint {
 		ep.Facts[fact] = value
 	}
 	if c.Check.Port != 0 {
-		host, _, _ := net.SplitHostPort(c.Address) // empty: this host
+		host, _, _ := net.SplitHostPort(c.Address) // An empty host means this host.
 		ep.Check.Addr = net.JoinHostPort(host, strconv.Itoa(c.Check.Port))
 	}
 	return ep
@@ -170,12 +172,13 @@ func peersConfig(g *generation) peers.Config {
 		c.Upstreams[name] = peers.Upstream{Pool: up.pool, Probe: up.prober(g.config.Upstreams[name].Health.Active.Timeout)}
 	}
 	for _, l := range g.config.Listeners {
-		c.Tickets = c.Tickets || l.TLS != nil && l.TLS.TicketKeysFile == ""
+		sharesTicketKeys := l.TLS != nil && l.TLS.TicketKeysFile == ""
+		c.Tickets = c.Tickets || sharesTicketKeys
 	}
 	return c
 }
 
-// prober checks endpoints as health.active does, or else as after failed connections.
+// prober returns the probe of the active health check. Without that check, it returns the probe that runs after a failed connection.
 func (up *upstream) prober(timeout time.Duration) func(ctx context.Context, addr string) error {
 	prober := balancer.Prober(up.check)
 	if up.check == nil {

@@ -20,27 +20,28 @@ import (
 // listenTimeout limits the opening of a node, for which names may have to be resolved.
 const listenTimeout = 5 * time.Second
 
-// nodeSettings decide whether a node is replaced.
+// nodeSettings decide whether a reload replaces the gossip node.
 type nodeSettings struct {
 	configs.Gossip
-	observes bool // Another process still has the port.
+	observeOnly bool // Another process still has the port, so the node opens no sockets and only fetches that process's state.
 }
 
-// useNode adds the node. One that is replaced does not leave the cluster: the new one announces the same endpoints, and they must stay in use in between.
-func (p *planner) useNode(c *configs.Gossip) (*gossip.Node, error) {
+// useGossipNode adds the [gossip.Node], which makes this process a member; it is not an EMQX node. A node that is replaced does not leave
+// the cluster, because the new node announces the same endpoints, and they must stay in use meanwhile.
+func (p *planner) useGossipNode(c *configs.Gossip) (*gossip.Node, error) {
 	settings := nodeSettings{*c, p.g.awaitsGossip()}
-	settings.Announce, settings.Share, settings.Docker = nil, nil, nil // they change while it runs
-	runs := true
-	var known json.RawMessage
+	settings.Announce, settings.Share, settings.Docker = nil, nil, nil // These can change while the node runs.
+	kept := true                                                       // Open is not called for a node that keeps running.
+	var inheritedState json.RawMessage
 	return component.Use(p.plan, component.Spec[*gossip.Node]{
 		Name: gossipNode, Settings: settings,
-		State: nodeState(&known, c.Bind),
+		State: nodeState(&inheritedState, c.Bind),
 		Open: func(replaced *gossip.Node) (*gossip.Node, error) {
-			runs = false
-			return p.openNode(c, replaced, known)
+			kept = false
+			return p.openNode(c, replaced, inheritedState)
 		},
 		Configure: func(n *gossip.Node) {
-			if runs {
+			if kept {
 				if err := n.Reload(); err != nil {
 					p.log.Error("cannot reload the gossip keys; the previous keys stay in use", "error", err)
 				}
@@ -56,20 +57,20 @@ func (p *planner) useNode(c *configs.Gossip) (*gossip.Node, error) {
 	})
 }
 
-// openNode returns a node that has its sockets and knows its own address, so that nothing can fail after the commit.
-func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byte) (*gossip.Node, error) {
-	before, err := p.predecessorOfNode(c.Bind, replaced, known)
+// openNode returns a node that has its sockets and knows its own address, because the plan's commit must not fail.
+func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, inheritedState []byte) (*gossip.Node, error) {
+	predecessor, err := p.predecessorOfNode(c.Bind, replaced, inheritedState)
 	if err != nil {
 		return nil, err
 	}
 	node, err := gossip.New(gossip.Options{
-		Predecessor: before, Observe: p.g.awaitsGossip(),
+		Predecessor: predecessor, Observe: p.g.awaitsGossip(),
 		Name: c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, KeyFile: c.KeyFile, Label: c.Label,
 		Allow: c.Allow, StateFile: c.StateFile, Records: p.records, Admit: p.peers.Admit, Receive: p.receive, Log: p.log,
-		MemberGone: p.maintenance.Wake, // The member may have been the last edge that used a share.
+		MemberGone: p.maintenance.Wake, // A share from `mqedge route` must end if that member was the last edge to use it.
 	})
 	if err != nil {
-		before.Close()
+		predecessor.Close()
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), listenTimeout)
@@ -83,26 +84,26 @@ func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byt
 	return node, nil
 }
 
-// predecessorOfNode returns what a node at bind takes over from that of the previous process, or from the one that it replaces.
-func (p *planner) predecessorOfNode(bind string, replaced *gossip.Node, known []byte) (before gossip.Predecessor, err error) {
+// predecessorOfNode returns the sockets and the state that a new node at bind takes over in an upgrade or a reload.
+func (p *planner) predecessorOfNode(bind string, replaced *gossip.Node, inheritedState []byte) (predecessor gossip.Predecessor, err error) {
 	switch {
-	case known != nil:
-		before, err = nodeSockets(p.inheritedSockets.File(sockets.GossipStreams, bind), p.inheritedSockets.File(sockets.GossipPackets, bind))
-		before.Known = known
+	case inheritedState != nil: // An upgrade.
+		predecessor, err = nodeSockets(p.inheritedSockets.File(sockets.GossipStreams, bind), p.inheritedSockets.File(sockets.GossipPackets, bind))
+		predecessor.Known = inheritedState
 	case replaced == nil:
 	case replaced.Observes():
-		before.Known, err = replaced.Known() // With its members, even a node without gossip.join finds the others at once.
+		predecessor.Known, err = replaced.Known() // With its members, even a node without gossip.join finds the others at once.
 	case p.old.config.Gossip.Bind == bind:
-		before, err = duplicateNodeSockets(replaced)
+		predecessor, err = duplicateNodeSockets(replaced)
 	}
 	if err != nil {
-		return before, fmt.Errorf("gossip.bind %s: cannot take over from the previous member: %w", bind, err)
+		return predecessor, fmt.Errorf("gossip.bind %s: cannot take over from the previous member: %w", bind, err)
 	}
-	return before, nil
+	return predecessor, nil
 }
 
-// nodeState declares the state of the gossip node at bind: its sockets, and what it knows, which is restored into known.
-func nodeState(known *json.RawMessage, bind string) component.State[*gossip.Node] {
+// nodeState declares what the node at bind passes on in an upgrade: its sockets, and a snapshot that is restored into inheritedState.
+func nodeState(inheritedState *json.RawMessage, bind string) component.State[*gossip.Node] {
 	return component.State[*gossip.Node]{
 		Save: func(n *gossip.Node, h *handover.State) error {
 			tcp, udp := n.Sockets()
@@ -122,7 +123,7 @@ func nodeState(known *json.RawMessage, bind string) component.State[*gossip.Node
 			return h.Put(json.RawMessage(state), "gossip", "known")
 		},
 		Restore: func(h *handover.State) error {
-			_, err := h.Get(known, "gossip", "known")
+			_, err := h.Get(inheritedState, "gossip", "known")
 			return err
 		},
 	}

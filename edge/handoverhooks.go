@@ -9,16 +9,21 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
-// preparation returns what the next process needs before it gets gRPC connections.
-func (g *generation) preparation() conns.Preparation {
-	unloading, cancel := context.WithTimeout(context.Background(), settleWithin)
+// Notifications are hook calls that mqedge has acknowledged early, and queued for a provider (hook server). To keep them in order in an
+// upgrade, the new process holds back its own until the old process has passed on its queue. An upstream's carrier relays its calls.
+
+// grpcPreparation returns what the next process needs before it gets gRPC connections.
+func (g *generation) grpcPreparation() conns.Preparation {
+	unloadCtx, cancel := context.WithTimeout(context.Background(), inFlightTimeout)
 	defer cancel()
-	ctx, cancel := context.WithTimeout(context.Background(), settleWithin+stateTimeout)
+	// WorkingProviders needs time even if AwaitUnloads uses up its timeout.
+	ctx, cancel := context.WithTimeout(context.Background(), inFlightTimeout+stateTimeout)
 	defer cancel()
 	providers := make(map[string][]string)
 	for name, up := range g.upstreams {
 		if up.calls != nil {
-			up.calls.carrier.AwaitUnloads(unloading)
+			// An OnProviderUnloaded in flight must not be overtaken by an OnProviderLoaded from the next process.
+			up.calls.carrier.AwaitUnloads(unloadCtx)
 			providers[name] = up.calls.carrier.WorkingProviders(ctx)
 		}
 	}
@@ -29,24 +34,25 @@ func (g *generation) preparation() conns.Preparation {
 func (g *generation) notifiers() map[string]conns.Notifier {
 	all := make(map[string]conns.Notifier)
 	for name, up := range g.upstreams {
-		if up.calls != nil && up.calls.aware {
+		if up.calls != nil && up.calls.handlesHooks {
 			all[name] = up.calls.carrier
 		}
 	}
 	return all
 }
 
-// holdNotifications reports whether an upstream with the state of the previous process must wait for that one's notifications.
-// If so, the upstream is offered to it. in may be nil.
+// holdNotifications reports whether an upstream must hold back its notifications. If so, it adds the upstream to in.holding, which tells
+// the previous process whose queues to pass on. in may be nil.
 func (in *incomingHandover) holdNotifications(name string, c *calls, inherited json.RawMessage) bool {
-	if !in.awaitsConnections() || inherited == nil || !c.aware {
+	previousHandledHooks := inherited != nil
+	if !in.awaitsConnections() || !previousHandledHooks || !c.handlesHooks {
 		return false
 	}
 	in.holding[name] = c
 	return true
 }
 
-// prepare returns when the providers that work for the previous process also take calls here, or when ctx ends.
+// prepare returns when the providers that are healthy in the previous process also take calls here, or when ctx ends.
 func (in *incomingHandover) prepare(ctx context.Context, p conns.Preparation) {
 	in.restoreHooks(p.Hooks)
 	for name, up := range in.current.Load().upstreams {
@@ -65,14 +71,15 @@ func (in *incomingHandover) restoreHooks(states map[string]json.RawMessage) {
 	}
 }
 
-// addNotifications returns false if a reload has removed or replaced the upstream.
-func (in *incomingHandover) addNotifications(name string, batch exhook.PassedNotifications) bool {
+// addNotifications queues a batch from the previous process. It refuses the batch if a reload has removed or replaced the upstream, and
+// the previous process then delivers the batch itself.
+func (in *incomingHandover) addNotifications(name string, batch exhook.PassedNotifications) (accepted bool) {
 	c := in.holding[name]
 	if c == nil {
 		return false
 	}
 	if up := in.current.Load().upstreams[name]; up == nil || up.calls != c {
-		c.carrier.AddNotifications(exhook.PassedNotifications{})
+		c.stopHolding()
 		return false
 	}
 	c.carrier.AddNotifications(batch)
@@ -83,8 +90,11 @@ func (in *incomingHandover) addNotifications(name string, batch exhook.PassedNot
 func (in *incomingHandover) releaseNotifications(except []string) {
 	for name, c := range in.holding {
 		if !slices.Contains(except, name) {
-			c.carrier.AddNotifications(exhook.PassedNotifications{})
+			c.stopHolding()
 			delete(in.holding, name)
 		}
 	}
 }
+
+// stopHolding adds an empty batch, which says that no older notifications are pending.
+func (c *calls) stopHolding() { c.carrier.AddNotifications(exhook.PassedNotifications{}) }

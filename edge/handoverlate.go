@@ -13,7 +13,7 @@ import (
 // lateArrivals adopts the connections that the previous process was still setting up when the upgrade was complete. Reloads and commands may
 // have come since then, so it uses the generation in force.
 type lateArrivals struct {
-	current  *inForce
+	current  *currentGeneration
 	upgrades *upgrade.Tracker
 
 	mu     sync.Mutex
@@ -43,7 +43,7 @@ func (a *lateArrivals) adopt(m proxy.SavedConn, files []int) error {
 		closeFiles(files)
 		return errors.New("this process has begun to stop, or a reload has removed the listener or the upstream")
 	}
-	if err := l.proxy.Adopt(proxy.Adoption{Saved: m, Pool: up.pool, Sources: up.sources, Files: files, Late: true}); err != nil {
+	if err := l.proxy.Adopt(proxy.Adoption{Saved: m, Pool: up.pool, Sources: up.sourcePorts, Files: files, Late: true}); err != nil {
 		return err
 	}
 	a.upgrades.ArriveLate()

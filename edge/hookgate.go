@@ -11,10 +11,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-// useHookGate adds the step that excludes EMQX nodes without hooks. It comes before the sockets accept clients.
+// useHookGate configures two guards against an EMQX node that has not loaded its hooks, and so may accept any password. The gate withholds
+// nodes whose hooks are missing, and the challenger tests nodes with a wrong password. Both are configured before clients are accepted.
 func (p *planner) useHookGate() error {
 	p.plan.Then(func() {
-		p.hookGate.Configure(p.hookGateConfig()) // It comes first, because it tells the challenger which hooks are known.
+		p.hookGate.Configure(p.hookGateConfig()) // The gate comes first, because it tells the challenger which hooks are known.
 		p.challenger.Configure(p.challengedUpstreams())
 	})
 	return nil
@@ -25,21 +26,25 @@ func (p *planner) hookGateConfig() hookgate.Config {
 	if m := p.g.gossip; m != nil && slices.Contains(m.config.Share, "health") {
 		c.Member = m.node.Addr
 		c.Announcers = m.node.Announcers
-		c.Host = records.Record{Owner: m.node.Name()}.Host()
+		c.Host = records.Record{Owner: m.node.Name()}.Host() // A member's name is HOST~STARTTIME.
 	}
 	for name, up := range p.g.upstreams {
-		if up.calls != nil && up.calls.aware {
-			c.Observers[name] = up.calls.carrier
+		if up.calls != nil && up.calls.handlesHooks {
+			c.Observers[name] = up.calls.carrier // It relays the nodes' hook calls.
 		}
-		if !p.g.served.MQTT(name) {
+		mayCarryMQTT := p.g.served.MQTT(name) // With mqtt, mqtt_ws or tcp.
+		if !mayCarryMQTT {
 			continue
 		}
 		health := p.g.config.Upstreams[name].Health
+		// The gate probes nodes to see whether their hooks are back. The default probe is the passive health check's.
 		u := hookgate.Upstream{Pool: up.pool, Policy: hookgate.Policy(health.WithoutHooks), Prober: up.verifier}
-		if p.g.protocols[name] == string(proxy.MQTT) && u.Policy != hookgate.Use {
+		plainMQTT := p.g.protocols[name] == string(proxy.MQTT)
+		withholdsNodes := u.Policy != hookgate.Use
+		if plainMQTT && withholdsNodes {
 			u.Prober = withFreshID{probe.MQTT{
 				Dialer: up.dialer, ClientID: p.probeName + "-" + name + "-hooks", Username: health.Active.Username, Password: health.Active.Password,
-				SkipPing: true, // the CONNECT is what makes the node call its hooks
+				SkipPing: true, // The CONNECT alone makes the node call its hooks.
 			}}
 		}
 		c.Upstreams[name] = u
@@ -63,13 +68,18 @@ func (p *planner) challengedUpstreams() map[string]challenge.Upstream {
 		health := p.g.config.Upstreams[name].Health
 		policy := hookgate.Policy(health.WithoutHooks)
 		webSocket := p.g.served.With(name, string(proxy.MQTTOverWebSocket))
-		seesLogins := webSocket || p.g.served.With(name, string(proxy.MQTT))
+		parsesConnect := webSocket || p.g.served.With(name, string(proxy.MQTT))
 		// Protocol tcp can carry anything, so only a check that logs in shows that its endpoints are brokers.
-		checksLogIn := health.Delivery != nil || health.Active.Type == "mqtt"
-		isMQTT := seesLogins || p.g.served.MQTT(name) && checksLogIn
-		if isMQTT && policy != hookgate.Use {
+		hasLoginCheck := health.Delivery != nil || health.Active.Type == "mqtt"
+		mayCarryMQTT := p.g.served.MQTT(name)
+		isMQTT := parsesConnect || mayCarryMQTT && hasLoginCheck
+		withholdsNodes := policy != hookgate.Use
+		if isMQTT && withholdsNodes {
 			login := probe.Challenge{Dialer: up.dialer, WebSocket: webSocket, ClientID: p.probeName + "-challenge"}
-			all[name] = challenge.Upstream{Pool: up.pool, Send: login.Send, Holds: policy.Firmness(), OnlyOnDemand: !seesLogins}
+			all[name] = challenge.Upstream{
+				Pool: up.pool, Send: login.Send, OnlyOnDemand: !parsesConnect,
+				Holds: policy.Firmness(), // Whether a node stays withheld even if no other node is up.
+			}
 		}
 	}
 	return all

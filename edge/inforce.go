@@ -20,21 +20,21 @@ import (
 	"github.com/mqedge/mqedge/proxy/ports"
 )
 
-// inForce holds the generation that is in force, and reads from it for the status, the metrics and the history. It takes no lock, so it
-// also responds during a reload.
-type inForce struct{ atomic.Pointer[generation] }
+// currentGeneration holds the [generation] in force: the configuration with its running components. It reads from it for the status, the
+// metrics and the history. It takes no lock, so it also responds during a reload.
+type currentGeneration struct{ atomic.Pointer[generation] }
 
 // listeners returns the listeners of the current generation.
-func (f *inForce) listeners() []*proxy.Listener { return f.Load().proxies() }
+func (f *currentGeneration) listeners() []*proxy.Listener { return f.Load().proxies() }
 
-// all returns the listeners of the current generation and removed ones that may still have connections.
-func (f *inForce) all() []*proxy.Listener {
+// allListeners returns the listeners of the current generation and removed ones that may still have connections.
+func (f *currentGeneration) allListeners() []*proxy.Listener {
 	g := f.Load()
-	return slices.Concat(g.departed, g.proxies())
+	return slices.Concat(g.departedListeners, g.proxies())
 }
 
-func (f *inForce) countConnections() (accepted uint64, active int) {
-	for _, l := range f.all() {
+func (f *currentGeneration) countConnections() (accepted uint64, active int) {
+	for _, l := range f.allListeners() {
 		s := l.Stats()
 		accepted += s.Accepted + s.Adopted
 		active += s.Active
@@ -42,19 +42,19 @@ func (f *inForce) countConnections() (accepted uint64, active int) {
 	return accepted, active
 }
 
-func (f *inForce) pools() []*balancer.Pool {
+func (f *currentGeneration) pools() []*balancer.Pool {
 	return partsOf(f.Load().upstreams, func(up *upstream) *balancer.Pool { return up.pool })
 }
 
-func (f *inForce) checks() []*endpoints.Check {
+func (f *currentGeneration) checks() []*endpoints.Check {
 	return partsOf(f.Load().upstreams, func(up *upstream) *endpoints.Check { return up.check })
 }
 
-func (f *inForce) deliveryChecks() []*delivery.Check {
+func (f *currentGeneration) deliveryChecks() []*delivery.Check {
 	return partsOf(f.Load().upstreams, func(up *upstream) *delivery.Check { return up.delivery })
 }
 
-func (f *inForce) calls() []*exhook.Upstream {
+func (f *currentGeneration) calls() []*exhook.Upstream {
 	return partsOf(f.Load().upstreams, func(up *upstream) *exhook.Upstream {
 		if up.calls == nil {
 			return nil
@@ -63,24 +63,24 @@ func (f *inForce) calls() []*exhook.Upstream {
 	})
 }
 
-func (f *inForce) ports() map[string]*ports.Set {
+func (f *currentGeneration) ports() map[string]*ports.Set {
 	out := make(map[string]*ports.Set)
 	for name, up := range f.Load().upstreams {
-		out[name] = up.sources
+		out[name] = up.sourcePorts
 	}
 	return out
 }
 
-func (f *inForce) accessLog() *accesslog.Log { return f.Load().accessLog }
+func (f *currentGeneration) accessLog() *accesslog.Log { return f.Load().accessLog }
 
-func (f *inForce) node() *gossip.Node {
+func (f *currentGeneration) gossipNode() *gossip.Node {
 	if m := f.Load().gossip; m != nil {
 		return m.node
 	}
 	return nil
 }
 
-func (f *inForce) announcer() *announce.Announcer {
+func (f *currentGeneration) announcer() *announce.Announcer {
 	if m := f.Load().gossip; m != nil {
 		return m.announcer
 	}
@@ -88,7 +88,7 @@ func (f *inForce) announcer() *announce.Announcer {
 }
 
 // certificates returns the status of all certificate stores in force, in the order of their names.
-func (f *inForce) certificates() (listeners, upstreams []certs.Status) {
+func (f *currentGeneration) certificates() (listeners, upstreams []certs.Status) {
 	g := f.Load()
 	for _, name := range slices.Sorted(maps.Keys(g.listeners)) {
 		if s := g.listeners[name].certs; s != nil {
@@ -103,18 +103,18 @@ func (f *inForce) certificates() (listeners, upstreams []certs.Status) {
 	return listeners, upstreams
 }
 
-// automatic returns the status of the certificates that an authority issues, in the order of their files.
-func (f *inForce) automatic() []acme.Status {
+// acmeStatuses returns the status of the ACME certificates, in the order of their files.
+func (f *currentGeneration) acmeStatuses() []acme.Status {
 	g := f.Load()
 	var out []acme.Status
-	for _, file := range slices.Sorted(maps.Keys(g.automatic)) {
-		out = append(out, g.automatic[file].Status())
+	for _, file := range slices.Sorted(maps.Keys(g.acmeCerts)) {
+		out = append(out, g.acmeCerts[file].Status())
 	}
 	return out
 }
 
 // snapshot returns the counters of the generation in force.
-func (f *inForce) snapshot() sampler.Snapshot {
+func (f *currentGeneration) snapshot() sampler.Snapshot {
 	g := f.Load()
 	s := sampler.Snapshot{Listeners: make(map[string]sampler.Listener), Upstreams: make(map[string]sampler.Upstream)}
 	for name, l := range g.listeners {
@@ -138,10 +138,10 @@ func servesMQTT(protocol string) bool {
 	return protocol == string(proxy.MQTT) || protocol == string(proxy.MQTTOverWebSocket) || protocol == string(proxy.Auto)
 }
 
-// leaveWithin returns the maximum time that the end of the process takes.
-func (f *inForce) leaveWithin() time.Duration {
+// maxShutdownTime returns how long a graceful shutdown can take.
+func (f *currentGeneration) maxShutdownTime() time.Duration {
 	d := f.Load().config.Drain
-	return d.Delay + d.Deadline + lastCloses + gossipLeaveTimeout
+	return d.Delay + d.Deadline + lastClosesTimeout + gossipLeaveTimeout
 }
 
 // active counts the connections of the listeners.

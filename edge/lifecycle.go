@@ -17,21 +17,21 @@ import (
 type lifecycle struct {
 	upgrades *upgrade.Tracker
 	draining atomic.Bool
-	// ending keeps a drain from beginning in the middle of a handover. It is held while drain sets draining, and for the whole of handOver.
-	// To avoid a deadlock, lock ending before mu.
-	ending sync.Mutex
+	// handoverMu keeps a drain from beginning in the middle of a handover. It is held while drain sets draining, and throughout handOver.
+	// To avoid a deadlock, lock handoverMu before mu.
+	handoverMu sync.Mutex
 
 	mu         sync.Mutex // It guards components and the inherited sockets.
 	components *component.Set
 
-	living    context.Context // It ends when close begins to stop the components.
-	end       context.CancelFunc
-	lingering sync.WaitGroup // The goroutines that linger has started.
+	ctx        context.Context // It ends when close begins to stop the components.
+	cancel     context.CancelFunc
+	background sync.WaitGroup // The goroutines of goUntilClose.
 }
 
 func newLifecycle(components *component.Set, upgrades *upgrade.Tracker) *lifecycle {
 	l := &lifecycle{components: components, upgrades: upgrades}
-	l.living, l.end = context.WithCancel(context.Background())
+	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
 
@@ -70,37 +70,37 @@ func (l *lifecycle) configure(f func(*component.Set) error) error {
 // handOver calls f, which passes the work of this process to a new process. It returns errDraining instead if a shutdown has begun. No
 // drain can begin until f has returned.
 func (l *lifecycle) handOver(f func(context.Context) error) error {
-	l.ending.Lock()
-	defer l.ending.Unlock()
+	l.handoverMu.Lock()
+	defer l.handoverMu.Unlock()
 	if l.draining.Load() {
 		return errDraining
 	}
-	return f(l.living)
+	return f(l.ctx)
 }
 
 // drain refuses all further reloads and upgrades, and then calls f exclusively. If an upgrade is in the middle of its handover, drain waits
 // for the handover to end. An upgrade that has not reached its handover fails.
 func (l *lifecycle) drain(f func(*component.Set)) {
-	l.ending.Lock()
+	l.handoverMu.Lock()
 	l.draining.Store(true)
-	l.ending.Unlock()
+	l.handoverMu.Unlock()
 	l.exclusively(f)
 }
 
-// close calls f exclusively, stops all components, and waits for the goroutines of [lifecycle.linger]. Unlike drain, close does not wait
-// for a handover to end.
+// close calls f exclusively, stops all components, and waits for the goroutines of [lifecycle.goUntilClose]. Unlike drain, close does not
+// wait for a handover to end.
 func (l *lifecycle) close(f func(*component.Set)) {
 	l.draining.Store(true)
 	l.exclusively(func(components *component.Set) {
 		f(components)
-		l.end()
+		l.cancel()
 		components.Close()
 	})
-	l.lingering.Wait()
+	l.background.Wait()
 }
 
 // closing reports whether [lifecycle.close] has begun to stop the components.
-func (l *lifecycle) closing() bool { return l.living.Err() != nil }
+func (l *lifecycle) closing() bool { return l.ctx.Err() != nil }
 
-// linger runs f in a goroutine. [lifecycle.close] ends the context of f, and waits until f returns.
-func (l *lifecycle) linger(f func(context.Context)) { l.lingering.Go(func() { f(l.living) }) }
+// goUntilClose runs f in a goroutine. [lifecycle.close] ends the context of f, and waits until f returns.
+func (l *lifecycle) goUntilClose(f func(context.Context)) { l.background.Go(func() { f(l.ctx) }) }

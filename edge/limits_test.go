@@ -21,7 +21,7 @@ import (
 func TestWithoutRoomForConnectionsTheEdgeIsNotReadyAndPausesEvictions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := New(Options{LogOutput: io.Discard})
-		e.current.Store(&generation{departed: []*proxy.Listener{{}}})
+		e.current.Store(&generation{departedListeners: []*proxy.Listener{{}}})
 		busy := budget.New()
 		busy.AddStarting(1 << 30) // more than there are open files
 		e.limits = limits.New(limits.Options{
@@ -62,7 +62,7 @@ func TestTheReserveOfAListenerFollowsFromItsUpstreams(t *testing.T) {
 	for listener, want := range map[string]budget.Clients{
 		"mqtt": budget.NoHooks, "hooks": budget.OnlyHooks, "calls": budget.Calls, "devices": budget.NoHooks, "all": budget.SomeHooks,
 	} {
-		if got := clientsOf(c, listener); got != want {
+		if got := budgetClassOf(c, listener); got != want {
 			t.Errorf("%s: %d, want %d", listener, got, want)
 		}
 	}

@@ -26,8 +26,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// forOverlap lets a replaced component continue for a moment.
-func forOverlap[T any](ctx context.Context, _ T) { beat.Sleep(ctx, overlap) }
+// lingerBriefly lets a replaced component finish its current work.
+func lingerBriefly[T any](ctx context.Context, _ T) { beat.Sleep(ctx, briefGrace) }
 
 func (p *planner) useListeners() (err error) {
 	for _, name := range slices.Sorted(maps.Keys(p.g.config.Listeners)) {
@@ -39,11 +39,11 @@ func (p *planner) useListeners() (err error) {
 }
 
 func (p *planner) useListener(name string) (*listener, error) {
-	c, l, coordinator := p.g.config.Listeners[name], &listener{}, p.maintenance
-	s := settings(c)
+	config, l, coordinator := p.g.config.Listeners[name], &listener{}, p.maintenance
+	s := settings(config)
 	s.SendDisconnect = p.g.config.Drain.SendDisconnect
-	if len(p.g.automatic) > 0 {
-		s.Challenge = p.answers.HTTP
+	if len(p.g.acmeCerts) > 0 {
+		s.Challenge = p.acmeAnswers.HTTP // ACME's HTTP-01 challenge.
 	}
 	l.settings, s.Ready = s, p.takesClients
 	s.Blocked = func(clientID, username string, address netip.Addr) bool {
@@ -54,44 +54,45 @@ func (p *planner) useListener(name string) (*listener, error) {
 	s.Reconnects = &p.reconnects
 	s.Devices = &p.devices
 	s.SlowClients = p.g.slowClients()
-	protocols := c.Protocols()
-	if c.Upstream != "" {
-		s.Route = *p.g.way(c, c.Upstream, protocols[c.Upstream])
+	protocols := config.Protocols()
+	if config.Upstream != "" {
+		s.Route = *p.g.upstreamRoute(config, config.Upstream, protocols[config.Upstream])
 	}
-	err := p.useAddresses("listeners."+name+".", c, s)
+	err := p.useAccessLists("listeners."+name+".", config, s)
 	if err != nil {
 		return nil, err
 	}
-	if s.Headers, err = forwarded.ParseRules(c.RequestHeaders); err != nil {
+	if s.Headers, err = forwarded.ParseRules(config.RequestHeaders); err != nil {
 		return nil, fmt.Errorf("listeners.%s.request_headers: %w", name, err)
 	}
 	if s.Routes, err = p.useRoutes(name, protocols, &s.Route); err != nil {
 		return nil, err
 	}
-	if c.TLS != nil {
+	if config.TLS != nil {
 		if err = p.useCertificates(name, l); err != nil {
 			return nil, err
 		}
-		s.TLS, s.Certificates, s.ClientsVerified = l.certs.ServerConfig(), l.certs, true
-		s.MaxRecordSize = int(c.TLS.MaxRecordSize)
-		s.StdRecords = c.TLS.RecordLayer == configs.GoRecordLayer
+		s.TLS, s.Certificates = l.certs.ServerConfig(), l.certs
+		s.ClientsVerified = true // If a client presents a certificate, package certs verifies it.
+		s.MaxRecordSize = int(config.TLS.MaxRecordSize)
+		s.StdRecords = config.TLS.RecordLayer == configs.GoRecordLayer
 	}
 	spec := p.listenerSpec(name, s)
-	spec.Configure = func(l *proxy.Listener) { l.LogTo(p.g.accessLog) } // Its settings follow in useMaintenance.
-	spec.InUse = func(l *proxy.Listener) bool { return l.Stats().Active > 0 }
+	spec.Configure = func(running *proxy.Listener) { running.LogTo(p.g.accessLog) } // Its settings follow in useMaintenance.
+	spec.InUse = func(running *proxy.Listener) bool { return running.Stats().Active > 0 }
 	l.proxy, err = component.Use(p.plan, spec)
 	return l, err
 }
 
-// listenerSpec returns what configured and departed listeners have in common.
+// listenerSpec returns the basic spec of a listener, also of one that only the previous process had configured.
 func (p *planner) listenerSpec(name string, s *proxy.Settings) component.Spec[*proxy.Listener] {
-	var before []refused.Entry
+	var inherited []refused.Entry
 	return component.Spec[*proxy.Listener]{
 		Name:  "listeners." + name,
-		State: component.Carry(&before, latestRefusals, "refused", name).Optional(),
+		State: component.Carry(&inherited, latestRefusals, "refused", name).Optional(),
 		Open: func(*proxy.Listener) (*proxy.Listener, error) {
 			l := proxy.NewListener(name, p.relay, p.proxyMetrics, p.log, s)
-			l.RestoreRefused(before)
+			l.RestoreRefused(inherited)
 			return l, nil
 		},
 	}
@@ -110,24 +111,24 @@ func (p *planner) useCertificates(name string, l *listener) (err error) {
 			t.Restore(keys)
 			return t, nil
 		},
-		InUse: func(*certs.Tickets) bool { return true }, // else every client would do a full handshake if the listener came back
+		InUse: func(*certs.Tickets) bool { return true }, // If a removed listener comes back, its clients can resume their TLS sessions.
 	})
 	if err != nil {
 		return err
 	}
-	var before *certs.Store
+	var previous *certs.Store
 	l.certs, err = component.Use(p.plan, component.Spec[*certs.Store]{
-		Name: "listeners." + name + ".tls", Settings: p.g.reads,
+		Name: "listeners." + name + ".tls", Settings: p.g.loadCount, // Every reload rereads the files.
 		Stateless: "it is read from files",
 		Open: func(replaced *certs.Store) (*certs.Store, error) {
-			before = replaced
+			previous = replaced
 			o := certOptions(c.Protocol, c.TLS)
 			o.Files = p.files
 			if pairs := p.options.Certificates[name]; pairs != nil {
 				o.Certificates = pairs
 			}
-			if len(p.g.automatic) > 0 {
-				o.Challenge = p.answers.Certificate
+			if len(p.g.acmeCerts) > 0 {
+				o.Challenge = p.acmeAnswers.Certificate
 			}
 			store, err := certs.Open(name, o, l.tickets, p.log)
 			if err != nil {
@@ -135,11 +136,11 @@ func (p *planner) useCertificates(name string, l *listener) (err error) {
 			}
 			return store, nil
 		},
-		Configure: func(s *certs.Store) {
-			s.Replace(before)
-			s.UpdateTicketKeys()
+		Configure: func(store *certs.Store) {
+			store.Replace(previous)
+			store.UpdateTicketKeys()
 		},
-		Run: func(ctx context.Context, s *certs.Store) { s.Run(ctx) },
+		Run: func(ctx context.Context, store *certs.Store) { store.Run(ctx) },
 	})
 	return err
 }
@@ -158,7 +159,7 @@ func (p *planner) useSockets() error {
 	return nil
 }
 
-// useSocket adds an address to the listener.
+// useSocket adds the socket for entry i of a listener's bind list.
 func (p *planner) useSocket(listener string, i int, addr string) error {
 	key := socketKey(listener, i, addr)
 	name := "listeners.bind." + key
@@ -166,7 +167,7 @@ func (p *planner) useSocket(listener string, i int, addr string) error {
 		if owner := p.g.owners[s]; owner != "" {
 			return fmt.Errorf("%s is already in use by listeners.%s, which was assigned this port because it binds port 0", addr, owner)
 		}
-		if err := p.checkEndOfFreebind(listener, s); err != nil {
+		if err := p.checkFreebindRemoval(listener, s); err != nil {
 			return err
 		}
 		name = s.component
@@ -176,21 +177,21 @@ func (p *planner) useSocket(listener string, i int, addr string) error {
 		Name:  name,
 		State: component.State[*socket]{Save: func(s *socket, h *handover.State) error { return s.save(h, key) }},
 		Open: func(*socket) (*socket, error) {
-			from := p.inheritedSockets.Find(sockets.Listener, listener, key, addr, p.taken())
+			from := p.inheritedSockets.Find(sockets.Listener, listener, key, addr, p.takenSockets())
 			bound, err := p.bind(addr, from, p.g.config.Listeners[listener])
 			if err != nil {
 				return nil, cmp.Or(p.ownAddressConflict(addr, viaOtherPort, err), suggestFreebind(err, listener))
 			}
-			return &socket{Socket: bound, component: name, from: from}, nil
+			return &socket{Socket: bound, component: name, inherited: from}, nil
 		},
 		Configure: func(s *socket) {
 			s.Assign(l.proxy)
-			s.Expect(clientsOf(p.g.config, listener))
+			s.Expect(budgetClassOf(p.g.config, listener))
 		},
 		Run: func(ctx context.Context, s *socket) {
-			defer context.AfterFunc(ctx, s.finish)()
+			defer context.AfterFunc(ctx, s.closeSavingQueue)()
 			if grpc {
-				upgrades.AwaitRelease(ctx) // the process before answers EMQX until it has passed on the state of the hooks
+				upgrades.AwaitRelease(ctx) // In an upgrade, the previous process answers EMQX until it has passed on the hooks' state.
 			}
 			s.Serve()
 		},
@@ -204,11 +205,12 @@ func (p *planner) useSocket(listener string, i int, addr string) error {
 	return nil
 }
 
-// checkEndOfFreebind returns an error if a listener without freebind is to keep a socket that needs it. The next start would fail.
-func (p *planner) checkEndOfFreebind(listener string, s *socket) error {
+// checkFreebindRemoval refuses a reload that turns freebind off while the host lacks the socket's address. The open socket would keep
+// working, but the next start would fail.
+func (p *planner) checkFreebindRemoval(listener string, s *socket) error {
 	before, now := p.old.config.Listeners[p.old.owners[s]], p.g.config.Listeners[listener]
 	losesFreebind := before.Freebind && !now.Freebind
-	if !losesFreebind || s.from.Held() {
+	if !losesFreebind || s.heldBySystemd() {
 		return nil
 	}
 	return suggestFreebind(ports.Check(s.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()), listener)
@@ -222,10 +224,12 @@ func suggestFreebind(err error, listener string) error {
 	return err
 }
 
+func (s *socket) heldBySystemd() bool { return s.inherited.Held() }
+
 // save passes the socket on to the next process.
 func (s *socket) save(h *handover.State, key string) error {
-	if s.from.Held() {
-		return nil // It is among the inherited sockets.
+	if s.heldBySystemd() {
+		return nil // [sockets.Set.Save] passes on systemd's sockets.
 	}
 	f, err := s.File()
 	if err == nil {
@@ -234,10 +238,10 @@ func (s *socket) save(h *handover.State, key string) error {
 	return err
 }
 
-// finish stops accepting. Connections in the kernel's queue are left to systemd if it has the socket, too. Otherwise the kernel would reset them, so they are
-// accepted first.
-func (s *socket) finish() {
-	if s.from.Held() {
+// closeSavingQueue closes the socket without losing queued connections. If systemd holds the socket too, they wait
+// for the next process. Otherwise the kernel would reset them, so Finish accepts them first.
+func (s *socket) closeSavingQueue() {
+	if s.heldBySystemd() {
 		s.Close()
 	} else {
 		s.Finish()
@@ -261,7 +265,8 @@ func (p *planner) bind(addr string, from *sockets.Inherited, l *configs.Listener
 	return proxy.Adopt(ln, p.relay, listenerTCPOptions(l), p.log)
 }
 
-// socketKey identifies a socket across generations: by its address, or with port 0, which several listeners may have, by its place in the file.
+// socketKey identifies a socket across reloads by its address. Several sockets may ask for port 0, so their keys also have the listener
+// and the index in its bind list.
 func socketKey(listener string, i int, addr string) string {
 	if hasPortZero(addr) {
 		return fmt.Sprintf("%s#%d %s", listener, i, addr)
@@ -283,31 +288,31 @@ func (g *generation) socket(key, addr string) *socket {
 }
 
 // socketsOf returns the sockets that accept clients for these listeners.
-func (g *generation) socketsOf(of []*proxy.Listener) []*socket {
+func (g *generation) socketsOf(listeners []*proxy.Listener) []*socket {
 	var out []*socket
 	for _, l := range g.listeners {
-		if slices.Contains(of, l.proxy) {
+		if slices.Contains(listeners, l.proxy) {
 			out = append(out, l.sockets...)
 		}
 	}
 	return out
 }
 
-// clientsOf tells the budget whether the connections of a listener may be for hooks or health checks.
-func clientsOf(c *configs.Config, listener string) budget.Clients {
+// budgetClassOf says who may connect to a listener. When files or memory run short, the connection budget favours hooks and health checks.
+func budgetClassOf(c *configs.Config, listener string) budget.Clients {
 	l := c.Listeners[listener]
-	calls, hooks := false, false
+	servesGRPC, servesHooks := false, false
 	for upstream, protocol := range l.Protocols() {
 		if protocol == string(proxy.GRPC) {
-			calls, hooks = true, hooks || c.Upstreams[upstream].ExHook != nil
+			servesGRPC, servesHooks = true, servesHooks || c.Upstreams[upstream].ExHook != nil
 		}
 	}
 	switch {
-	case calls && l.Protocol == string(proxy.Auto):
-		return budget.SomeHooks
-	case hooks:
+	case servesGRPC && l.Protocol == string(proxy.Auto):
+		return budget.SomeHooks // Mixed protocols, with or without hooks.
+	case servesHooks:
 		return budget.OnlyHooks
-	case calls:
+	case servesGRPC:
 		return budget.Calls
 	case l.WebSocket.HealthPath != "":
 		return budget.SomeChecks

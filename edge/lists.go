@@ -43,32 +43,33 @@ func (a anyOf[T]) Match(value T) bool { return a.written.Match(value) || a.file.
 
 // useList returns the condition with the values in the configuration and those in a file, or nil if there are neither.
 //
-// The component is named after the file and not after the key. So keys share it, and it keeps its content during a reload even if routes move.
-func useList[V, T any](u *ruleUser, key string, values []V, file string, format listFormat[V, T]) route.Condition[T] {
+// The list's component is named after the file. So configuration keys that name the same file share one list, and a reload keeps the
+// list's content even if routes move.
+func useList[V, T any](b *ruleBuilder, key string, values []V, file string, format listFormat[V, T]) route.Condition[T] {
 	switch {
-	case u.err != nil, file == "" && len(values) == 0:
+	case b.err != nil, file == "" && len(values) == 0:
 		return nil
 	case file == "":
 		return format.condition(values)
 	}
-	key, name := u.at+key, "lists."+format.Name+"."+file
-	list, ok := component.Planned[*lists.List[T]](u.plan, name)
+	key, name := b.keyPrefix+key, "lists."+format.Name+"."+file
+	list, ok := component.Planned[*lists.List[T]](b.plan, name)
 	if !ok {
-		var before *listfile.Content[T]
+		var inherited *listfile.Content[T]
 		var err error
-		list, err = component.Use(u.plan, component.Spec[*lists.List[T]]{
+		list, err = component.Use(b.plan, component.Spec[*lists.List[T]]{
 			Name:  name,
-			State: listState(&before, format.ListFormat, file),
+			State: listState(&inherited, format.ListFormat, file),
 			Open: func(*lists.List[T]) (*lists.List[T], error) {
-				files := u.files // The list must not keep the plan.
+				files := b.files // The list must not keep the plan.
 				load := func() (*listfile.Content[T], error) { return format.Load(files, file) }
-				return lists.Open(lists.Options[T]{Key: key, File: file, Load: load, Inherited: before, Log: u.log})
+				return lists.Open(lists.Options[T]{Key: key, File: file, Load: load, Inherited: inherited, Log: b.log})
 			},
 			Configure: func(l *lists.List[T]) { l.Reload(key) },
 			Run:       func(ctx context.Context, l *lists.List[T]) { l.Run(ctx) },
 		})
 		if err != nil {
-			u.err = fmt.Errorf("%s: %w", key, err)
+			b.err = fmt.Errorf("%s: %w", key, err)
 			return nil
 		}
 	}
@@ -78,13 +79,15 @@ func useList[V, T any](u *ruleUser, key string, values []V, file string, format 
 	return anyOf[T]{format.condition(values), list}
 }
 
-// listState passes on the text of a list, which the next process needs if the file is being rewritten by then. For a large list it passes on
-// only enough to notice that, and the upgrade then fails.
-func listState[T any](before **listfile.Content[T], format configs.ListFormat[T], file string) component.State[*lists.List[T]] {
+// listState passes a list to the next process, which stores it in *inherited, and uses it if it finds the file half-written.
+//
+// Of a large list, only the Shape is passed on: the signs by which a half-written file is recognised. So if a large file is being rewritten
+// during an upgrade, the upgrade fails.
+func listState[T any](inherited **listfile.Content[T], format configs.ListFormat[T], file string) component.State[*lists.List[T]] {
 	return component.State[*lists.List[T]]{
 		Save: func(l *lists.List[T], h *handover.State) error {
 			c := l.InUse()
-			if c.Text == nil {
+			if isLarge := c.Text == nil; isLarge {
 				return h.Put(c.Shape, "large_lists", file)
 			}
 			return h.Put(c.Text, "lists", file)
@@ -92,24 +95,24 @@ func listState[T any](before **listfile.Content[T], format configs.ListFormat[T]
 		Restore: func(h *handover.State) error {
 			var large listfile.Content[T]
 			if found, err := h.Get(&large.Shape, "large_lists", file); found || err != nil {
-				*before = &large
+				*inherited = &large
 				return err
 			}
 			var text []byte
 			_, err := h.Get(&text, "lists", file)
 			if c := format.Parse(file, text); len(text) > 0 && c.Mistakes == nil {
-				*before = c
+				*inherited = c
 			}
 			return err
 		},
 	}
 }
 
-// useAddresses sets who may connect to a listener, and to whom its limits do not apply. Files of addresses become components.
-func (p *planner) useAddresses(at string, l *configs.Listener, s *proxy.Settings) error {
-	u := &ruleUser{plan: p.plan, files: p.files, log: p.log, at: at}
-	s.Allow = useList(u, "allow_file", l.Allow, l.AllowFile, allowList())
-	s.Deny = useList(u, "deny_file", l.Deny, l.DenyFile, addressList())
-	s.Unlimited = useList(u, "", l.Unlimited, "", addressList())
-	return u.err
+// useAccessLists sets who may connect to a listener, and to whom its limits do not apply. Files of addresses become components.
+func (p *planner) useAccessLists(keyPrefix string, l *configs.Listener, s *proxy.Settings) error {
+	b := &ruleBuilder{plan: p.plan, files: p.files, log: p.log, keyPrefix: keyPrefix}
+	s.Allow = useList(b, "allow_file", l.Allow, l.AllowFile, allowList())
+	s.Deny = useList(b, "deny_file", l.Deny, l.DenyFile, addressList())
+	s.Unlimited = useList(b, "", l.Unlimited, "", addressList())
+	return b.err
 }

@@ -41,9 +41,9 @@ func checkHooks(c *configs.Config, r configs.Reporter) {
 		if x == nil {
 			continue
 		}
-		for _, p := range hook.CheckSpecs(specs(x)) {
+		for _, p := range hook.CheckSpecs(hookSpecs(x)) {
 			if x.Hooks[p.Spec].Name == "" {
-				continue // the format wants one
+				continue // Package configs reports a missing name.
 			}
 			at := fmt.Sprintf("%s.exhook.hooks[%d]", configs.Path("upstreams", name), p.Spec)
 			if p.Topic >= 0 {

@@ -14,7 +14,7 @@ func (p *planner) useAccessLog() (err error) {
 	c := p.g.config.AccessLog
 	p.g.accessLog, err = component.Use(p.plan, component.Spec[*accesslog.Log]{
 		Name: "access_log", Settings: c,
-		Stateless: "the old process writes the lines that it has queued",
+		Stateless: "the old process writes the lines that it has queued", // Why an upgrade passes nothing on.
 		Open: func(*accesslog.Log) (*accesslog.Log, error) {
 			format, err := accesslog.Compile(c.Format)
 			if err != nil {
@@ -33,7 +33,7 @@ func (p *planner) useAccessLog() (err error) {
 		},
 		Run:    func(ctx context.Context, log *accesslog.Log) { log.Run(ctx) },
 		Close:  (*accesslog.Log).Close,
-		Linger: forOverlap[*accesslog.Log], // for connections that are just ending
+		Linger: lingerBriefly[*accesslog.Log], // for connections that are just ending
 	})
 	return err
 }

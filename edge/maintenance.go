@@ -24,8 +24,8 @@ import (
 
 var errNoStateFile = errors.New("this edge will forget the command when it restarts; set state_file in its configuration to keep it")
 
-// saveCommand writes the state file. Its error is for the operator who has given a command.
-func (f *inForce) saveCommand() error {
+// saveStateFile saves commands, such as drains, for a restart. Its error is worded for the operator.
+func (f *currentGeneration) saveStateFile() error {
 	switch err := f.Load().stateFile.Save(); {
 	case errors.Is(err, statefile.ErrNoFile):
 		return errNoStateFile
@@ -35,7 +35,8 @@ func (f *inForce) saveCommand() error {
 	return nil
 }
 
-// maintenanceState passes on the progress of evictions. For released versions it also has the intents, which later ones take from the store.
+// maintenanceState passes the progress of evictions to the next process. It also passes the intents, which are the operator's commands in
+// force, such as drains. Only older versions need that copy, because newer ones read the intents from the store of records.
 func maintenanceState(c *maintenance.Coordinator, store *records.Store) component.State[any] {
 	return component.State[any]{
 		Save: func(_ any, h *handover.State) error {
@@ -60,8 +61,9 @@ func maintenanceState(c *maintenance.Coordinator, store *records.Store) componen
 	}
 }
 
-// missingSessionsState passes on the clients that have found no session, and those that would find an empty one. More of them
-// become known while the connections are handed over.
+// missingSessionsState passes on which clients have lost their MQTT session: those that found none when they reconnected, and those for
+// which a failed live move has left an empty session. More such clients can appear while the connections are handed over, so the
+// state is sent again afterwards.
 func missingSessionsState(c *maintenance.Coordinator) component.State[any] {
 	return component.State[any]{
 		Save: func(_ any, h *handover.State) error {
@@ -86,17 +88,22 @@ func moveResultsState(c *maintenance.Coordinator) component.State[any] {
 	return component.Keep(func() evict.Results { return c.MoveResults(time.Now()) }, c.RestoreMoveResults, "move_results")
 }
 
-// useMaintenance adds the step that gives the listeners their settings, after the pools have got their drains. It comes before the sockets accept clients.
+// useMaintenance gives the new pools and listeners to the maintenance coordinator, before the sockets accept clients. The coordinator
+// applies the drains to the pools, and only then gives the listeners their settings, including the shares that commands have set.
 func (p *planner) useMaintenance() error {
-	p.plan.Then(func() { p.maintenance.Configure(func() { p.path.Configure(pathConfig(p.g, p.names)) }, time.Now()) })
+	p.plan.Then(func() {
+		p.maintenance.Configure(func() { p.dataPath.Configure(dataPathConfig(p.g, p.names)) }, time.Now())
+	})
 	return nil
 }
 
-func pathConfig(g *generation, names *dial.Names) datapath.Config {
-	member := g.config.Gossip
+func dataPathConfig(g *generation, names *dial.Names) datapath.Config {
+	usesGossip := g.config.Gossip != nil
+	sharesCommands := usesGossip && slices.Contains(g.config.Gossip.Share, "drains")
+	onlyGRPC := !g.config.AcceptsDevices()
 	c := datapath.Config{
-		Member: member != nil, Shared: member != nil && slices.Contains(member.Share, "drains"), Over: g.config.Drain.Over, Names: names,
-		Upstreams: make(map[string]datapath.Upstream), Listeners: make(map[string]datapath.Listener), NoDevices: !g.config.AcceptsDevices(),
+		Member: usesGossip, Shared: sharesCommands, NoDevices: onlyGRPC, Over: g.config.Drain.Over, Names: names,
+		Upstreams: make(map[string]datapath.Upstream), Listeners: make(map[string]datapath.Listener),
 	}
 	for name, up := range g.upstreams {
 		u := g.config.Upstreams[name]
@@ -105,17 +112,22 @@ func pathConfig(g *generation, names *dial.Names) datapath.Config {
 			calls = up.calls.carrier.LongCalls
 		}
 		servesRequests := up.calls != nil || up.requests != nil
+		notBrokers := servesRequests && !g.served.MQTT(name)
+		sessionProbe := probe.MQTT{Dialer: up.dialer, ClientID: "mqedge-sessions-" + rand.Text()[:8]}
 		c.Upstreams[name] = datapath.Upstream{
-			OtherService:    servesRequests && !g.served.MQTT(name),
-			KeepsNoSessions: probe.MQTT{Dialer: up.dialer, ClientID: "mqedge-sessions-" + rand.Text()[:8]}.KeepsNoSessions,
+			OtherService:    notBrokers,
+			KeepsNoSessions: sessionProbe.KeepsNoSessions, // A function that logs in at an endpoint to find out.
 			Pool:            up.pool, Inventory: up.inventory, Calls: calls, Sources: sourcesOf(u),
 			CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
-			Delivery:    up.judgedBy, MoveLive: u.MovesLive(), SharedSessions: u.SharedSessions, RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
+			Delivery:    up.coveringChecks, MoveLive: u.MovesLive(), SharedSessions: u.SharedSessions,
+			RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
 		}
 	}
 	for name, l := range g.listeners {
 		configured := g.config.Listeners[name]
-		c.Listeners[name] = datapath.Listener{Proxy: l.proxy, Addresses: configured.Bind, Settings: l.settings, Settable: settable(configured)}
+		c.Listeners[name] = datapath.Listener{
+			Proxy: l.proxy, Addresses: configured.Bind, Settings: l.settings, Settable: settableRoutes(configured),
+		}
 	}
 	return c
 }

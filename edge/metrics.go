@@ -25,8 +25,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/ports"
 )
 
-// registerMetrics makes the registry. Packages export what they count, each time
-// for what is in force, so that nothing of an earlier configuration remains.
+// registerMetrics makes the registry. The collectors look up the current components at each scrape, so that no series of an earlier
+// configuration remains.
 func (e *Edge) registerMetrics() {
 	stalls := prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "mqedge_relay_stalls_total", Help: "Times that an event loop needed more than a second for one round of work, which delays all connections of that loop.",
@@ -47,17 +47,20 @@ func (e *Edge) registerMetrics() {
 	reconnecting := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "mqedge_reconnecting_clients", Help: "MQTT client ids that reconnect unusually often.",
 	}, func() float64 { return float64(e.reconnects.Active(time.Now())) })
-	now := &e.current
-	e.proxyMetrics = proxy.NewMetrics(now.listeners)
+	current := &e.current
+	e.proxyMetrics = proxy.NewMetrics(current.listeners)
 	e.registry = prometheus.NewRegistry()
 	e.registry.MustRegister(
 		collectors.NewGoCollector(),
 		info, readiness, e.reloader.metrics.results, e.reloader.metrics.lastSuccess, e.upgrades, e.problems, stalls, recovered, reconnecting, journal.NewCollector(e.journal),
-		e.proxyMetrics, accesslog.NewCollector(now.accessLog), ports.NewCollector(now.ports), certs.NewCollector(now.certificates), acme.NewCollector(now.automatic),
+		e.proxyMetrics, accesslog.NewCollector(current.accessLog), ports.NewCollector(current.ports),
+		certs.NewCollector(current.certificates), acme.NewCollector(current.acmeStatuses),
 		newStateMetrics(func() []admin.Upstream { return e.status().Upstreams() }),
-		balancer.NewCollector(now.pools), exhook.NewCollector(now.calls), endpoints.NewCollector(now.checks), delivery.NewCollector(now.deliveryChecks),
-		gossip.NewCollector(now.node, slices.Concat(maintenance.Kinds(), peers.Kinds(), hookgate.Kinds(), []string{gossip.KindForgotten})...),
-		announce.NewCollector(now.announcer), e.peers, e.maintenance,
+		balancer.NewCollector(current.pools), exhook.NewCollector(current.calls),
+		endpoints.NewCollector(current.checks), delivery.NewCollector(current.deliveryChecks),
+		gossip.NewCollector(current.gossipNode,
+			slices.Concat(maintenance.Kinds(), peers.Kinds(), hookgate.Kinds(), []string{gossip.KindForgotten})...),
+		announce.NewCollector(current.announcer), e.peers, e.maintenance,
 	)
 }
 

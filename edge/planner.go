@@ -8,21 +8,23 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 )
 
-// planner adds the components of one generation to a plan, and connects them to each other and to the residents.
+// planner builds a [generation], which is a configuration with its running components. Its use methods add the components to a plan,
+// and connect them to each other and to the [residents], which live as long as the process. They start when the plan is committed.
 //
 // A function that outlives the commit must not capture the planner, or each generation would keep the previous one in memory.
 type planner struct {
 	*residents
 	plan   *component.Plan
-	g, old *generation
+	g, old *generation // The new generation, and the one in force.
 
 	options  Options
-	admin    admin.Options // without what the configuration says
+	admin    admin.Options // Without the options from the configuration file.
 	reloader *reloader
-	incoming *incomingHandover // nil unless an upgrade has started this process
+	incoming *incomingHandover // Nil unless an upgrade has started this process.
 }
 
-// prepare fills the generation and the plan, without the awaited addresses. After an error the caller aborts the plan.
+// prepare fills the generation and the plan. It skips g.awaited, the addresses that another process still holds.
+// After an error the caller aborts the plan.
 //
 // Components start in the order in which they are used here, and stop in the reverse order.
 func (p *planner) prepare() error {
@@ -32,11 +34,13 @@ func (p *planner) prepare() error {
 	)
 }
 
-// first reports whether the process has had no configuration yet.
-func (p *planner) first() bool { return p.old.config == nil }
+// isFirstConfig reports whether the process has had no configuration yet.
+func (p *planner) isFirstConfig() bool { return p.old.config == nil }
 
-// taken returns the inherited sockets that one of the two generations has.
-func (p *planner) taken() []*sockets.Inherited { return slices.Concat(p.g.inUse(), p.old.inUse()) }
+// takenSockets returns the inherited sockets that the new or the old generation already uses.
+func (p *planner) takenSockets() []*sockets.Inherited {
+	return slices.Concat(p.g.inheritedInUse(), p.old.inheritedInUse())
+}
 
 func untilError(steps ...func() error) error {
 	for _, step := range steps {

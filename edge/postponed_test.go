@@ -37,8 +37,9 @@ func TestAPostponedReloadIsRepeatedUnlessItsFileHasChanged(t *testing.T) {
 			var memory scarceMemory
 			log, upgrades := slog.New(slog.DiscardHandler), upgrade.NewTracker("", nil)
 			r := &reloader{
-				life: newLifecycle(component.NewSet(log), upgrades), current: new(inForce), upgrades: upgrades, log: log, metrics: newReloadMetrics(),
-				files: filecache.New(&memory), file: filepath.Join(t.TempDir(), "mqedge.yaml"),
+				life: newLifecycle(component.NewSet(log), upgrades), current: new(currentGeneration), upgrades: upgrades, log: log,
+				metrics: newReloadMetrics(),
+				files:   filecache.New(&memory), file: filepath.Join(t.TempDir(), "mqedge.yaml"),
 			}
 			defer r.life.close(func(*component.Set) {})
 			r.current.Store(&generation{config: &configs.Config{}})

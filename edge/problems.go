@@ -30,12 +30,12 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 	s, g := e.status(), e.current.Load()
 	f := problems.Facts{
 		Status:   admin.StatusOf(s),
-		Reported: slices.Concat(s.failures(), s.expiries(now), g.addressesInUse()),
+		Reported: slices.Concat(s.componentProblems(), s.expiries(now), g.addressesInUse()),
 		Stopping: e.life.draining.Load(), Stalls: e.stalls.Load(), Panics: e.guard.History(), LostLogLines: e.journal.Lost(),
 		Logins: make(map[string]logins.Report), Ports: e.current.ports(), EMQXNodes: e.hookGate.Nodes(), HooksInUse: e.hookGate.Reported(),
 		WithoutHooks: e.hookGate.Withheld(), WrongPasswords: e.challenger.Withheld(),
 	}
-	f.OtherCalls, f.StalledCalls = g.callFacts()
+	f.OtherCalls, f.StalledCalls = g.nonHookAndStalledCalls()
 	if r := f.FailedReload; r != nil {
 		f.FailedReload = &admin.FailedReload{At: r.At, Problems: firstOf(r.Problems, maxProblemLines)}
 	}
@@ -44,7 +44,7 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 		f.Logins[name] = l.proxy.Logins().Report(now)
 	}
 	for _, up := range g.upstreams {
-		f.Reported = append(f.Reported, up.mismatches.Problems(up.pool, now)...)
+		f.Reported = append(f.Reported, up.proxyMismatches.Problems(up.pool, now)...)
 		f.Reported = append(f.Reported, up.gossip.Problems()...)
 	}
 	return f
@@ -52,20 +52,20 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 
 func (s *status) Problems() []admin.Problem { return s.problems.Current() }
 
-// Failures returns the texts of the released field "problems", which has only some kinds.
+// Failures returns the API's field "problems". For compatibility, it lists only the failures of components and expired CRLs.
 func (s *status) Failures() []string {
 	all := s.expiredCRLs()
-	for _, p := range s.failures() {
+	for _, p := range s.componentProblems() {
 		all = append(all, p.Error())
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-// failures returns the problems that components report.
-func (s *status) failures() (all []problem.Problem) {
+// componentProblems returns the problems that components report.
+func (s *status) componentProblems() (all []problem.Problem) {
 	g := s.current.Load()
-	for _, c := range append([]fallible{s.journal}, g.fallible...) {
+	for _, c := range append([]fallible{s.journal}, g.problemReporters...) {
 		for _, p := range problem.In(c.Problem()) {
 			p.Message = strings.Join(firstOf(strings.Split(p.Message, "\n"), maxProblemLines), "; ")
 			all = append(all, p)
@@ -109,7 +109,8 @@ func (g *generation) addressesInUse() (all []problem.Problem) {
 // expiries describes the certificates, CAs and CRLs that have expired or soon will. Listeners that share a file share its problem.
 func (s *status) expiries(now time.Time) (all []problem.Problem) {
 	kinds := map[certs.Urgency]problem.Kind{certs.Soon: problem.CertificateExpiring, certs.Urgent: problem.CertificateUrgent}
-	for _, store := range slices.Concat(s.current.certificates()) {
+	listeners, upstreams := s.current.certificates()
+	for _, store := range slices.Concat(listeners, upstreams) {
 		for _, e := range store.Expiries {
 			urgency, message, remedy := e.Check(now)
 			if urgency == certs.Urgent && !s.current.Load().needs(e) {

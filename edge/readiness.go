@@ -16,51 +16,54 @@ import (
 )
 
 const (
-	// firstAnswer is how long the first request for /readyz waits for an endpoint. A probe of Kubernetes times out after a second.
-	firstAnswer = 500 * time.Millisecond
-	// minReachTimeout is the time that mqedge's own connection has even if connect_timeout is shorter, because it also has to stay open.
-	minReachTimeout = 2 * time.Second
-	// firstEndpoints is how long after its start an edge is not ready if an upstream has no endpoints. After that, a service that nobody announces does not prevent it
-	// from serving the others.
-	firstEndpoints = 30 * time.Second
+	// firstResponseWait is how long the first request for /readyz waits for an endpoint. A probe of Kubernetes times out after a second.
+	firstResponseWait = 500 * time.Millisecond
+	// minProbeTimeout applies even if connect_timeout is shorter, because a TCP probe also waits to see that its connection stays open.
+	minProbeTimeout = 2 * time.Second
+	// discoveryGrace is how long after the start an upstream without endpoints keeps the edge from being ready. After that, the edge serves
+	// its other upstreams.
+	discoveryGrace = 30 * time.Second
 )
 
-// readiness finds out whether an endpoint works, and remembers that the edge has been ready.
+// readiness decides the response to /readyz. A new edge becomes ready once an endpoint has worked (accepted a connection or passed a
+// probe), and stays ready if endpoints fail later.
 //
-// An edge that is not ready gets no clients, so it has to try the endpoints itself. It begins with that when the readiness is first asked for.
-// Where nobody asks, endpoints get no connections besides those of clients and checks.
+// An edge that is not ready gets no clients, so it has to probe the endpoints itself. It begins when it is first asked whether it is
+// ready. If nobody asks, it sends no such probes.
 type readiness struct {
-	current   *inForce
-	accepting func() (bool, string) // whether the process takes connections at all, and why not
-	started   time.Time
-	proven    atomic.Bool // the edge has been ready with an upstream that worked
+	current      *currentGeneration
+	accepting    func() (bool, string) // Whether the process takes connections at all, and why not.
+	started      time.Time
+	latchedReady atomic.Bool // The edge has been ready with an upstream that worked.
 
-	asked, found  chan struct{} // closed when the readiness is first asked for, and when an upstream is first known to work
-	ask, announce func()        // close them
-	waitUntil     time.Time     // for found; set before asked is closed
+	asked                 chan struct{} // Closed at the first request for the readiness.
+	probed                chan struct{} // Closed when probing first ends, usually because an upstream works.
+	markAsked, markProbed func()
+	waitUntil             time.Time // When await stops waiting for probed. It is set before asked is closed.
 
-	failures sync.Map // the latest one of each upstream, as a string by its name
+	failures sync.Map // The latest probe error as a string, by upstream.
 }
 
-// newReadiness returns the readiness of a new process. After an upgrade it begins as proven, because older versions do not pass on this state.
-func newReadiness(current *inForce, accepting func() (bool, string), upgraded bool) *readiness {
-	r := &readiness{current: current, accepting: accepting, started: time.Now(), asked: make(chan struct{}), found: make(chan struct{})}
-	r.proven.Store(upgraded)
-	r.announce = sync.OnceFunc(func() { close(r.found) })
-	r.ask = sync.OnceFunc(func() {
-		r.waitUntil = time.Now().Add(firstAnswer)
+// newReadiness returns the readiness of a new process. After an upgrade it begins with latchedReady set, because older versions do not
+// pass on this state. With newer versions, restore overwrites it.
+func newReadiness(current *currentGeneration, accepting func() (bool, string), upgraded bool) *readiness {
+	r := &readiness{current: current, accepting: accepting, started: time.Now(), asked: make(chan struct{}), probed: make(chan struct{})}
+	r.latchedReady.Store(upgraded)
+	r.markProbed = sync.OnceFunc(func() { close(r.probed) })
+	r.markAsked = sync.OnceFunc(func() {
+		r.waitUntil = time.Now().Add(firstResponseWait)
 		close(r.asked)
 	})
 	return r
 }
 
-// await starts the attempts, and gives the first ones a moment to succeed.
+// await starts the probes, and gives the first ones a moment to succeed.
 func (r *readiness) await(ctx context.Context) {
-	r.ask()
+	r.markAsked()
 	ctx, cancel := context.WithDeadline(ctx, r.waitUntil)
 	defer cancel()
 	select {
-	case <-r.found:
+	case <-r.probed:
 	case <-ctx.Done():
 	}
 }
@@ -80,17 +83,17 @@ func (r *readiness) failureOf(upstream string) string {
 	return text
 }
 
-// useReadiness adds the attempts to reach the endpoints of g.
+// useReadiness adds the probes.
 func (p *planner) useReadiness() error {
 	r, g := p.readiness, p.g
 	_, err := component.Use(p.plan, component.Spec[*readiness]{
-		Name: "readiness.attempts", Settings: g.reads,
-		Stateless: "the readiness passes on their result",
+		Name: "readiness.attempts", Settings: g.loadCount, // Every reload restarts the probes.
+		Stateless: "the readiness passes on their result", // hasBeenReady carries the probes' result through upgrades.
 		Open:      func(*readiness) (*readiness, error) { return r, nil },
 		Configure: func(r *readiness) {
 			for _, l := range g.config.Listeners {
-				if l.WebSocket.HealthPath != "" { // a listener cannot wait for the first attempt
-					r.ask()
+				if l.WebSocket.HealthPath != "" { // A listener answers its health path without waiting, so probe in advance.
+					r.markAsked()
 				}
 			}
 		},
@@ -106,20 +109,20 @@ func (r *readiness) run(ctx context.Context, g *generation) {
 		return
 	case <-r.asked:
 	}
-	defer r.announce()
+	defer r.markProbed()
 	r.failures.Clear()
-	for _, one := range r.reaches(g) {
-		if one.worked || one.hooks || r.proven.Load() {
+	for _, one := range r.healthOfUpstreams(g) {
+		if one.worked || one.isHookUpstream || r.latchedReady.Load() {
 			return
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var attempts sync.WaitGroup
-	for _, name := range g.used() {
+	for _, name := range g.usedUpstreams() {
 		up, c := g.upstreams[name], g.config.Upstreams[name]
-		prober, timeout := balancer.Prober(probe.TCP{Dialer: up.dialer}), max(c.ConnectTimeout, minReachTimeout)
-		if up.check != nil { // its own first probe may be a whole interval away
+		prober, timeout := balancer.Prober(probe.TCP{Dialer: up.dialer}), max(c.ConnectTimeout, minProbeTimeout)
+		if up.check != nil { // The active check's own first probe may be a whole interval away.
 			prober, timeout = up.check, c.Health.Active.Timeout
 		}
 		attempts.Go(func() {
@@ -130,30 +133,30 @@ func (r *readiness) run(ctx context.Context, g *generation) {
 	attempts.Wait()
 }
 
-// ready reports whether load balancers should send clients here, and why not. If it is ready, the text names what is wrong all the same. An upstream that fails
-// while others work is shown in the status, not here.
+// ready reports whether load balancers should send clients here. The text says what is wrong, and may be set even if the edge is ready. An
+// upstream that fails while others work is shown in the status, not here.
 func (r *readiness) ready() (bool, string) {
 	if ok, why := r.accepting(); !ok {
 		return false, why
 	}
 	g := r.current.Load()
-	ok, why := r.judge(r.reaches(g), time.Since(r.started))
+	ok, why := r.evaluate(r.healthOfUpstreams(g), time.Since(r.started))
 	if ok {
-		why = strings.Trim(why+"; "+g.missing(), "; ")
+		why = strings.Trim(why+"; "+g.missingAddresses(), "; ")
 	}
 	return ok, why
 }
 
 // hasBeenReady is the state of the readiness for the next process.
 func (r *readiness) hasBeenReady() bool {
-	r.judge(r.reaches(r.current.Load()), time.Since(r.started))
-	return r.proven.Load()
+	r.evaluate(r.healthOfUpstreams(r.current.Load()), time.Since(r.started)) // It updates latchedReady.
+	return r.latchedReady.Load()
 }
 
-func (r *readiness) restore(hasBeenReady bool) { r.proven.Store(hasBeenReady) }
+func (r *readiness) restore(hasBeenReady bool) { r.latchedReady.Store(hasBeenReady) }
 
-// missing names the addresses of listeners that another process still has, or returns "". The edge is ready, as its other listeners serve.
-func (g *generation) missing() string {
+// missingAddresses names the addresses of listeners that another process still has, or returns "". They do not affect readiness.
+func (g *generation) missingAddresses() string {
 	var all []string
 	for _, p := range g.addressesInUse() {
 		all = append(all, p.Message)
@@ -161,34 +164,39 @@ func (g *generation) missing() string {
 	return strings.Join(all, "; ")
 }
 
-// reach is what an upstream adds to the readiness.
-type reach struct {
+// upstreamHealth is the input of [readiness.evaluate].
+type upstreamHealth struct {
 	upstream          string
-	endpoints, usable int    // usable ones get connections
-	excluded          bool   // some lack their hooks
-	hooks             bool   // it has exhook, so EMQX must reach it whether or not a provider works
-	worked            bool   // an endpoint has worked
-	doubted           bool   // none has, although they have been tried or are being tried
+	endpoints, usable int    // Usable endpoints get connections.
+	excluded          bool   // Some endpoints are withheld because their nodes lack hooks.
+	isHookUpstream    bool   // It counts as working, because EMQX must reach mqedge even if no hook server works.
+	worked            bool   // An endpoint has ever worked.
+	noneWorkedYet     bool   // No endpoint has worked, although they are being probed or have all failed.
 	failure           string // Why mqedge's own latest attempt failed. It may be empty.
 }
 
-// used returns the names of the upstreams that listeners use.
-func (g *generation) used() []string {
+// usedUpstreams returns the names of the upstreams that listeners use.
+func (g *generation) usedUpstreams() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.upstreams)), func(name string) bool { return !g.served.Used(name) })
 }
 
-// reaches describes the upstreams that listeners use.
-func (r *readiness) reaches(g *generation) []reach {
-	var all []reach
-	for _, name := range g.used() {
+// healthOfUpstreams describes the upstreams that listeners use.
+func (r *readiness) healthOfUpstreams(g *generation) []upstreamHealth {
+	var all []upstreamHealth
+	for _, name := range g.usedUpstreams() {
 		up := g.upstreams[name]
-		one := reach{upstream: name, hooks: g.config.Upstreams[name].ExHook != nil, worked: up.pool.HasWorked(), failure: r.failureOf(name)}
-		one.doubted = !one.worked && (r.isAsked() && !r.proven.Load() || up.pool.NeverWorked())
+		one := upstreamHealth{
+			upstream: name, isHookUpstream: g.config.Upstreams[name].ExHook != nil, worked: up.pool.HasWorked(), failure: r.failureOf(name),
+		}
+		probing := r.isAsked() && !r.latchedReady.Load()
+		one.noneWorkedYet = !one.worked && (probing || up.pool.NeverWorked()) // NeverWorked: every endpoint was tried, and failed.
 		for _, ep := range up.pool.Status().Endpoints {
 			one.endpoints++
 			one.excluded = one.excluded || ep.Excluded
-			// If all checks fail, all endpoints are still tried, as the check may be wrong. So is an ejected endpoint for calls.
-			if !ep.Ejected && !ep.Excluded || up.calls != nil {
+			// A failed active check does not count, because the pool still tries all endpoints if all checks fail.
+			inService := !ep.Ejected && !ep.Excluded
+			isGRPC := up.calls != nil // All its endpoints count, because calls even try ejected endpoints as a last resort.
+			if inService || isGRPC {
 				one.usable++
 			}
 		}
@@ -198,17 +206,17 @@ func (r *readiness) reaches(g *generation) []reach {
 }
 
 // problem returns why the upstream cannot serve clients, or "".
-func (r reach) problem() string {
+func (r upstreamHealth) problem() string {
 	switch {
-	case r.hooks:
+	case r.isHookUpstream:
 		return ""
 	case r.endpoints == 0 && r.worked:
 		return "has no endpoints left"
 	case r.endpoints == 0:
 		return "has no endpoints yet"
-	case r.doubted && r.failure != "":
+	case r.noneWorkedYet && r.failure != "":
 		return fmt.Sprintf("has no endpoint that has worked yet (%s)", r.failure)
-	case r.doubted:
+	case r.noneWorkedYet:
 		return "has no endpoint that has worked yet"
 	case r.usable == 0 && r.excluded:
 		return "has no reachable endpoint whose EMQX node has loaded its hooks"
@@ -218,25 +226,26 @@ func (r reach) problem() string {
 	return ""
 }
 
-// judge decides for an edge that started this long ago. Once an edge has been ready with an upstream that worked, its endpoints no longer matter: if they fail
-// later, they probably fail for all edges, and moving the clients to another edge would not help them.
-func (r *readiness) judge(all []reach, up time.Duration) (ready bool, why string) {
-	var wrong []string
-	awaited, worked := false, false
+// evaluate decides whether the upstreams let the edge be ready, and updates latchedReady. Once that is set, the endpoints no longer matter:
+// if they fail later, they probably fail for all edges, and moving the clients to another edge would not help them.
+func (r *readiness) evaluate(all []upstreamHealth, uptime time.Duration) (ready bool, why string) {
+	var problems []string
+	awaitsDiscovery, anyWorked := false, false
 	for _, one := range all {
 		if problem := one.problem(); problem != "" {
-			wrong = append(wrong, "upstream "+one.upstream+" "+problem)
+			problems = append(problems, "upstream "+one.upstream+" "+problem)
 		}
-		works := one.worked || one.hooks
-		worked = worked || works
-		awaited = awaited || !works && one.endpoints == 0 && up < firstEndpoints
+		worked := one.worked || one.isHookUpstream
+		anyWorked = anyWorked || worked
+		awaitsDiscovery = awaitsDiscovery || !worked && one.endpoints == 0 && uptime < discoveryGrace
 	}
-	if worked && !awaited {
-		r.proven.Store(true)
+	if anyWorked && !awaitsDiscovery {
+		r.latchedReady.Store(true)
 	}
-	proven := r.proven.Load()
-	if none := len(all) > 0 && len(wrong) == len(all); none || awaited && !proven {
-		return proven, strings.Join(wrong, "; ")
+	latchedReady := r.latchedReady.Load()
+	noneUsable := len(all) > 0 && len(problems) == len(all)
+	if noneUsable || awaitsDiscovery && !latchedReady {
+		return latchedReady, strings.Join(problems, "; ")
 	}
 	return true, ""
 }

@@ -11,38 +11,41 @@ import (
 
 func TestAnEdgeIsReadyOnceAnyUpstreamHasWorked(t *testing.T) {
 	var (
-		works   = reach{upstream: "works", endpoints: 2, usable: 1, worked: true}
-		empty   = reach{upstream: "empty"}
-		broken  = reach{upstream: "broken", endpoints: 2, usable: 2, doubted: true, failure: "a:1: refused"}
-		down    = reach{upstream: "down", endpoints: 2, worked: true}
-		gone    = reach{upstream: "gone", worked: true}
-		hooks   = reach{upstream: "hooks", hooks: true, doubted: true}
-		lacking = reach{upstream: "open", endpoints: 2, excluded: true}
+		works   = upstreamHealth{upstream: "works", endpoints: 2, usable: 1, worked: true}
+		empty   = upstreamHealth{upstream: "empty"}
+		broken  = upstreamHealth{upstream: "broken", endpoints: 2, usable: 2, noneWorkedYet: true, failure: "a:1: refused"}
+		down    = upstreamHealth{upstream: "down", endpoints: 2, worked: true}
+		gone    = upstreamHealth{upstream: "gone", worked: true}
+		hooks   = upstreamHealth{upstream: "hooks", isHookUpstream: true, noneWorkedYet: true}
+		lacking = upstreamHealth{upstream: "open", endpoints: 2, excluded: true}
 	)
 	for name, test := range map[string]struct {
-		all           []reach
+		all           []upstreamHealth
 		up            time.Duration
 		proven, ready bool
 		why           string
 	}{
-		"an agent":                     {ready: true},
-		"one works":                    {all: []reach{works}, ready: true},
-		"none has worked":              {all: []reach{broken}, up: time.Hour, why: "upstream broken has no endpoint that has worked yet (a:1: refused)"},
-		"another has not worked":       {all: []reach{broken, works}, ready: true},
-		"another may get endpoints":    {all: []reach{empty, works}, up: time.Second, why: "upstream empty has no endpoints yet"},
-		"another did not get any":      {all: []reach{empty, works}, up: time.Hour, ready: true},
-		"none has endpoints":           {all: []reach{empty}, up: time.Hour, why: "upstream empty has no endpoints yet"},
-		"hooks without a provider":     {all: []reach{broken, hooks}, ready: true},
-		"nodes lack their hooks":       {all: []reach{lacking}, why: "upstream open has no reachable endpoint whose EMQX node has loaded its hooks"},
-		"EMQX went down":               {all: []reach{down}, ready: true, why: "upstream down has no endpoint that can be reached"},
-		"EMQX left the pool":           {all: []reach{gone}, ready: true, why: "upstream gone has no endpoints left"},
-		"a reload adds an upstream":    {all: []reach{empty, works}, proven: true, ready: true},
-		"a reload replaces them all":   {all: []reach{empty}, proven: true, ready: true, why: "upstream empty has no endpoints yet"},
-		"an agent gets a bad upstream": {all: []reach{broken}, why: "upstream broken has no endpoint that has worked yet (a:1: refused)"},
+		"an agent":  {ready: true},
+		"one works": {all: []upstreamHealth{works}, ready: true},
+		"none has worked": {all: []upstreamHealth{broken}, up: time.Hour,
+			why: "upstream broken has no endpoint that has worked yet (a:1: refused)"},
+		"another has not worked":    {all: []upstreamHealth{broken, works}, ready: true},
+		"another may get endpoints": {all: []upstreamHealth{empty, works}, up: time.Second, why: "upstream empty has no endpoints yet"},
+		"another did not get any":   {all: []upstreamHealth{empty, works}, up: time.Hour, ready: true},
+		"none has endpoints":        {all: []upstreamHealth{empty}, up: time.Hour, why: "upstream empty has no endpoints yet"},
+		"hooks without a provider":  {all: []upstreamHealth{broken, hooks}, ready: true},
+		"nodes lack their hooks": {all: []upstreamHealth{lacking},
+			why: "upstream open has no reachable endpoint whose EMQX node has loaded its hooks"},
+		"EMQX went down":             {all: []upstreamHealth{down}, ready: true, why: "upstream down has no endpoint that can be reached"},
+		"EMQX left the pool":         {all: []upstreamHealth{gone}, ready: true, why: "upstream gone has no endpoints left"},
+		"a reload adds an upstream":  {all: []upstreamHealth{empty, works}, proven: true, ready: true},
+		"a reload replaces them all": {all: []upstreamHealth{empty}, proven: true, ready: true, why: "upstream empty has no endpoints yet"},
+		"an agent gets a bad upstream": {all: []upstreamHealth{broken},
+			why: "upstream broken has no endpoint that has worked yet (a:1: refused)"},
 	} {
 		r := newReadiness(nil, nil, test.proven)
-		r.judge(nil, 0) // being ready without upstreams proves nothing
-		if ready, why := r.judge(test.all, test.up); ready != test.ready || why != test.why {
+		r.evaluate(nil, 0) // being ready without upstreams proves nothing
+		if ready, why := r.evaluate(test.all, test.up); ready != test.ready || why != test.why {
 			t.Errorf("%s: got %v, %q; want %v, %q", name, ready, why, test.ready, test.why)
 		}
 	}
@@ -61,7 +64,7 @@ func TestAnUpgradeKeepsTheReadiness(t *testing.T) {
 		"older version": {[]byte(`{"format":1}`), true},
 	} {
 		next := startEdge(t, unreachable, Options{Predecessor: &upgrade.Predecessor{State: test.state}})
-		next.readiness.ask()
+		next.readiness.markAsked()
 		if ready, why := next.status().Ready(); ready != test.ready {
 			t.Errorf("%s: the next process is ready: %v, %q", name, ready, why)
 		}

@@ -36,18 +36,20 @@ func ownerWithoutGossip() string {
 	return host[:min(len(host), 64)] + "~" + strconv.FormatInt(time.Now().UnixNano(), 36)
 }
 
-// useStateFile adds the state file, if there is a place for one. Only a start reads it: after a reload or an upgrade the process has
-// the current records, and the file may be outdated.
+// useStateFile adds the state file to the plan, if its path is configured or has a default. Only a start reads it: after a reload or an
+// upgrade the process has the current records, and the file may be outdated.
 func (p *planner) useStateFile() (err error) {
 	path := p.g.config.StatePath(p.options.ConfigFile)
 	if path == "" {
 		return nil
 	}
-	load := p.first() && p.options.Predecessor == nil
+	load := p.isFirstConfig() && p.options.Predecessor == nil
 	p.g.stateFile, err = component.Use(p.plan, component.Spec[*statefile.File]{
-		Name: stateFileComponent, Settings: path, Stateless: "the store passes on its records itself",
+		Name: stateFileComponent, Settings: path,
+		Stateless: "the store passes on its records itself", // Why an upgrade passes nothing on.
 		Open: func(*statefile.File) (*statefile.File, error) {
-			f := statefile.New(statefile.Options{Path: path, Store: p.records, Released: p.options.Predecessor.Released(), Log: p.log})
+			previousStoppedWriting := p.options.Predecessor.Released() // Already closed if Predecessor is nil.
+			f := statefile.New(statefile.Options{Path: path, Store: p.records, Released: previousStoppedWriting, Log: p.log})
 			if load {
 				f.Load()
 			}
@@ -63,7 +65,8 @@ func recordsState(store *records.Store) component.State[any] {
 	const key = "records"
 	return component.State[any]{
 		Save: func(_ any, h *handover.State) error {
-			return h.Put(json.RawMessage(store.Snapshot(time.Now(), true)), key)
+			const withSecrets = true
+			return h.Put(json.RawMessage(store.Snapshot(time.Now(), withSecrets)), key)
 		},
 		Restore: func(h *handover.State) error {
 			var snapshot json.RawMessage
@@ -79,11 +82,12 @@ func recordsState(store *records.Store) component.State[any] {
 // noticed across an upgrade or a restart.
 func useLabel(store *records.Store, label string, log *slog.Logger) {
 	now := time.Now()
-	if before, known := store.Get(kindCluster, keyLabel, true, now); known {
+	const local = true
+	if before, known := store.Get(kindCluster, keyLabel, local, now); known {
 		if string(before.Value) == label {
 			return
 		}
-		intent.KeepShared(store, now)
+		intent.KeepShared(store, now) // Local copies keep shared commands, such as drains, in force.
 		store.ForgetShared()
 	}
 	r := records.Record{Kind: kindCluster, Key: keyLabel, Local: true, Value: []byte(label), Until: now.Add(labelLifetime)}

@@ -41,12 +41,12 @@ const (
 // reloader reads the configuration again when it is told to or when the file changes, and reports the result.
 type reloader struct {
 	life     *lifecycle
-	current  *inForce
+	current  *currentGeneration
 	upgrades *upgrade.Tracker
 	read     func() (*configs.Config, configs.Problems)
 	apply    func(*component.Set, *configs.Config, configs.Problems) error
 	files    *filecache.Cache
-	file     string // "" if the configuration is in none
+	file     string // Empty without a configuration file.
 	log      *slog.Logger
 
 	metrics reloadMetrics
@@ -59,7 +59,7 @@ type reloader struct {
 // failure returns nil unless the latest reload has failed.
 func (r *reloader) failure() *admin.FailedReload { return r.failed.Load() }
 
-// reload returns how the configuration in the file differs from the one that was in force.
+// reload reads and applies the configuration, and returns what has changed.
 func (r *reloader) reload(by trigger) (result admin.Reload, err error) {
 	err = r.life.configure(func(components *component.Set) (err error) {
 		began, file := time.Now(), r.stat()
@@ -70,7 +70,7 @@ func (r *reloader) reload(by trigger) (result admin.Reload, err error) {
 		turn := r.turns.Add(1)
 		if postponed && err != nil {
 			delay := watch.RetryDelay(watch.ErrPostponed, time.Since(began))
-			r.life.linger(func(ctx context.Context) { r.repeat(ctx, turn, file, delay) })
+			r.life.goUntilClose(func(ctx context.Context) { r.repeat(ctx, turn, file, delay) })
 		}
 		return err
 	})
@@ -152,7 +152,7 @@ func (p *planner) useAutoReload() error {
 	}
 	_, err := component.Use(p.plan, component.Spec[*watch.Watcher]{
 		Name:      "auto_reload",
-		Stateless: "a new watcher compares the file with the configuration in force",
+		Stateless: "a new watcher compares the file with the configuration in force", // Why an upgrade passes nothing on.
 		Open:      func(*watch.Watcher) (*watch.Watcher, error) { return watch.New(p.options.ConfigFile), nil },
 		Run:       p.reloader.watch,
 	})
@@ -170,7 +170,7 @@ func (r *reloader) autoReload(ctx context.Context) error {
 	}
 	// A reload that turns auto_reload off waits until the watcher has ended, so it cannot run in the watcher's goroutine.
 	result := make(chan error, 1)
-	r.life.linger(func(context.Context) {
+	r.life.goUntilClose(func(context.Context) {
 		_, err := r.reload(automatic)
 		result <- err
 	})

@@ -34,7 +34,7 @@ import (
 // residents are the components that live as long as the process, whatever reloads change. The components of each [generation] use them. For
 // example, a reload may replace a listener, but the relay that carries the listener's connections stays.
 type residents struct {
-	current          inForce
+	current          currentGeneration
 	log              *slog.Logger
 	journal          *journal.Journal
 	relay            *relay.Relay
@@ -43,13 +43,13 @@ type residents struct {
 	proxyMetrics     *proxy.Metrics
 	records          *records.Store
 	peers            *peers.State
-	answers          acme.Answers // The responses to the ACME challenges of CAs.
+	acmeAnswers      acme.Answers // The responses to the ACME challenges of CAs.
 	maintenance      *maintenance.Coordinator
 	hookGate         *hookgate.Gate
 	challenger       *challenge.Challenger
 	reconnects       reconnect.Tracker
 	devices          device.History
-	path             datapath.Path // Only the maintenance coordinator uses it.
+	dataPath         datapath.Path // Only the maintenance coordinator uses it.
 	limits           *limits.Limits
 	files            *filecache.Cache
 	readiness        *readiness
@@ -61,12 +61,12 @@ type residents struct {
 	closing          func() bool         // It reports whether the process is stopping its components.
 }
 
-// declare lists the state that each resident passes to the next process in an upgrade, or the reason why the resident passes none. A test
-// fails if a resident is missing from the list.
+// upgradeStates lists the state that each resident passes to the next process in an upgrade, or the reason why it passes none. A test
+// fails if a resident is not the Value of any entry. Refresh resends the state after the connections. Optional state may fail to restore.
 //
 // The last argument of [component.Keep] is the key in the handover state. Other versions of mqedge read the same keys, so a released key
 // must keep its meaning.
-func (r *residents) declare() []component.Resident {
+func (r *residents) upgradeStates() []component.Resident {
 	events := func() journal.EventList { return r.journal.Events(0) }
 	history := func() journal.History { return r.journal.History(0) }
 	reconnects := func() []reconnect.Record { return r.reconnects.Save(time.Now()) }
@@ -94,14 +94,15 @@ func (r *residents) declare() []component.Resident {
 		{Name: "logins", Value: r.problems, State: component.Keep(r.problems.SaveLogins, r.problems.RestoreLogins, "logins").Optional()},
 		{Name: "successors", Value: r.successors, Stateless: "the containers that still wait connect to the next process themselves"},
 		{Name: "generation", Value: &r.current, State: component.Keep(awaited, restoreAwaited, "awaited").Optional()},
-		{Name: "data path", Value: &r.path, Stateless: "it only joins the listeners and pools"},
+		{Name: "data path", Value: &r.dataPath, Stateless: "it only joins the listeners and pools"},
 		{Name: "peers", Value: r.peers, Stateless: "what it shares is in the store of records"},
 		{Name: "relay", Value: r.relay, Stateless: "its connections are handed over one by one, after the state"},
 		{Name: "panics", Value: r.guard, Stateless: "the bugs of this version say nothing about the next one"},
+		// Losing it misleads nobody, because its reports state their period.
 		{Name: "device history", Value: &r.devices, Stateless: "it is large, and says how far back it reaches"},
 		{Name: "limits", Value: r.limits, Stateless: "each process measures its own memory and files"},
 		{Name: "files", Value: r.files, Stateless: "the next process parses the files itself"},
-		{Name: "acme answers", Value: &r.answers, Stateless: "an order that is in progress starts again, with new challenges"},
+		{Name: "acme answers", Value: &r.acmeAnswers, Stateless: "an order that is in progress starts again, with new challenges"},
 		{Name: "proxy metrics", Value: r.proxyMetrics, Stateless: "Prometheus expects the counters of a new process to start at zero"},
 	}
 }

@@ -17,48 +17,51 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// useRoutes returns the routes of a listener, whose own route is rest, or nil without any. The files of their conditions become components.
-func (p *planner) useRoutes(name string, protocols map[string]string, rest *proxy.Route) (*proxy.Routes, error) {
+// useRoutes translates the routes of a listener, or returns nil if it has none. Each [configs.Route] becomes a [route.Rule], which matches
+// clients, and a [proxy.Choice], which says what happens to them. A [proxy.Route] is only the way to an upstream; fallback is the one for
+// clients that match no rule. endpointProtocols says, by upstream name, what the endpoints speak.
+func (p *planner) useRoutes(name string, endpointProtocols map[string]string, fallback *proxy.Route) (*proxy.Routes, error) {
 	l := p.g.config.Listeners[name]
 	if len(l.Routes) == 0 {
 		return nil, nil
 	}
-	r := &proxy.Routes{PassedThrough: l.ReadsServerNames()}
+	tlsPassthroughWithSNI := l.ReadsServerNames()
+	r := &proxy.Routes{PassedThrough: tlsPassthroughWithSNI}
 	rules, names := make([]route.Rule, len(l.Routes)), make(map[string]int)
 	for i := range l.Routes {
 		c := &l.Routes[i]
-		u := ruleUser{plan: p.plan, files: p.files, log: p.log, at: fmt.Sprintf("listeners.%s.routes[%d].", name, i)}
-		rules[i] = u.rule(c)
-		if u.err != nil {
-			return nil, u.err
+		b := ruleBuilder{plan: p.plan, files: p.files, log: p.log, keyPrefix: fmt.Sprintf("listeners.%s.routes[%d].", name, i)}
+		rules[i] = b.rule(c)
+		if b.err != nil {
+			return nil, b.err
 		}
 		switch {
 		case l.Protocol == string(proxy.Auto) && refusesAllRequests(c):
-			rules[i].Protocols = append(clientsFor("", string(proxy.HTTP)), string(proxy.MQTTOverWebSocket))
-		case l.Protocol != string(proxy.Auto), c.Refuse && c.Protocol == "": // all clients
+			rules[i].Protocols = append(webProtocols(), string(proxy.MQTTOverWebSocket))
+		case l.Protocol != string(proxy.Auto), c.Refuse && c.Protocol == "": // The rule applies to every protocol.
 		case c.Redirect != "":
-			rules[i].Protocols = clientsFor("", string(proxy.HTTP))
+			rules[i].Protocols = webProtocols()
 		default:
-			rules[i].Protocols = clientsFor(c.Protocol, protocols[c.Upstream])
+			rules[i].Protocols = clientProtocols(c.Protocol, endpointProtocols[c.Upstream])
 		}
-		text, kind := conditionsOf(c)
+		text, kind := describeConditions(c)
 		if names[text]++; names[text] > 1 {
 			text = fmt.Sprintf("%s (%d)", text, names[text])
 		}
-		way := &proxy.Route{} // refuses or redirects
+		target := &proxy.Route{} // The route refuses or redirects.
 		if c.Upstream != "" {
-			way = p.g.way(l, c.Upstream, protocols[c.Upstream])
+			target = p.g.upstreamRoute(l, c.Upstream, endpointProtocols[c.Upstream])
 		}
 		rewrite, err := rewriteOf(l, c, p.g.config.Upstreams[c.Upstream])
 		if err != nil {
-			return nil, fmt.Errorf("%srequest_headers: %w", u.at, err)
+			return nil, fmt.Errorf("%srequest_headers: %w", b.keyPrefix, err)
 		}
 		r.Choices = append(r.Choices, proxy.Choice{
-			Name: text, Kind: kind, Upstream: c.Upstream, Redirect: c.Redirect, Share: rules[i].Share, Route: way, Rewrite: rewrite,
+			Name: text, Kind: kind, Upstream: c.Upstream, Redirect: c.Redirect, Share: rules[i].Share, Route: target, Rewrite: rewrite,
 			OnlyHTTP: c.Protocol == string(proxy.HTTP),
 		})
 	}
-	r.Choices = append(r.Choices, proxy.Choice{Kind: "rest", Upstream: l.Upstream, Route: rest})
+	r.Choices = append(r.Choices, proxy.Choice{Kind: "rest", Upstream: l.Upstream, Route: fallback})
 	r.Table = route.NewTable(rules)
 	return r, nil
 }
@@ -70,7 +73,7 @@ func rewriteOf(l *configs.Listener, c *configs.Route, to *configs.Upstream) (*ac
 	}
 	headers, err := forwarded.ParseRules(l.RequestHeaders, c.RequestHeaders)
 	w := &access.Rewrite{Headers: headers, AddPath: c.AddPath}
-	if to != nil && to.ExHook != nil { // It adds the prefix itself, after it has recognised the hook by its path.
+	if to != nil && to.ExHook != nil { // A hook upstream adds the prefix itself, after it has recognised the hook by its path.
 		w.AddPath = ""
 	}
 	if c.StripPath {
@@ -79,8 +82,8 @@ func rewriteOf(l *configs.Listener, c *configs.Route, to *configs.Upstream) (*ac
 	return w, err
 }
 
-// refusesAllRequests reports whether a route refuses every host and path, and names no protocol. That closes the rest of a web site,
-// and must not take away the hooks of a later route, although calls have hosts and paths too.
+// refusesAllRequests reports whether a route refuses every host and path, and names no protocol. Such a route is the catch-all after a web
+// site's routes. gRPC calls have hosts and paths too, so useRoutes limits it to HTTP and WebSocket, and hooks still reach a later route.
 func refusesAllRequests(c *configs.Route) bool {
 	anyHost := len(c.Host) == 0 && c.HostFile == "" || slices.Contains(c.Host, "*")
 	paths := c.Paths()
@@ -88,8 +91,8 @@ func refusesAllRequests(c *configs.Route) bool {
 	return c.Refuse && c.Protocol == "" && len(c.Host)+len(paths) > 0 && anyHost && anyPath
 }
 
-// way returns how clients of a listener get to an upstream whose endpoints speak a protocol.
-func (g *generation) way(l *configs.Listener, upstream, protocol string) *proxy.Route {
+// upstreamRoute returns how clients of a listener get to an upstream. protocol is what the endpoints speak.
+func (g *generation) upstreamRoute(l *configs.Listener, upstream, protocol string) *proxy.Route {
 	r := g.upstreams[upstream].route
 	if l.Protocol != string(proxy.Auto) {
 		return r
@@ -100,68 +103,77 @@ func (g *generation) way(l *configs.Listener, upstream, protocol string) *proxy.
 	case proxy.GRPC:
 		return &proxy.Route{Name: r.Name, Calls: r.Calls}
 	}
-	own := *r
-	own.Requests, own.Calls = nil, nil
+	streamsOnly := *r
+	streamsOnly.Requests, streamsOnly.Calls = nil, nil
 	if protocol == string(proxy.MQTT) {
-		own.WebSocketPort = g.config.Upstreams[upstream].WebSocketPort
+		streamsOnly.WebSocketPort = g.config.Upstreams[upstream].WebSocketPort
 	}
-	return &own
+	return &streamsOnly
 }
 
-// clientsFor returns the protocols of the clients that can take a route, which names a protocol or "", to endpoints with a protocol.
-func clientsFor(named, endpoints string) []string {
-	p := proxy.Protocol(cmp.Or(named, endpoints))
+func webProtocols() []string { return clientProtocols("", string(proxy.HTTP)) }
+
+// clientProtocols returns the protocols of the clients that can take a route. routeProtocol is the route's protocol key, and may be empty.
+func clientProtocols(routeProtocol, endpointProtocol string) []string {
+	p := proxy.Protocol(cmp.Or(routeProtocol, endpointProtocol))
 	list := []string{string(p)}
-	if named == "" && p == proxy.MQTT {
+	if routeProtocol == "" && p == proxy.MQTT {
 		list = append(list, string(proxy.MQTTOverWebSocket))
 	}
-	if p == proxy.HTTP || p == proxy.MQTTOverWebSocket && endpoints == "" { // Without endpoints, the route refuses.
+	// proxy.WebSocket is a request that offers MQTT, but would go to a web application. It must not bypass a route that refuses mqtt_ws.
+	refuses := endpointProtocol == ""
+	if p == proxy.HTTP || p == proxy.MQTTOverWebSocket && refuses {
 		list = append(list, string(proxy.WebSocket))
 	}
 	return list
 }
 
-// ruleUser makes a rule of a route. It keeps the first error.
-type ruleUser struct {
-	plan  *component.Plan
-	files *filecache.Cache
-	log   *slog.Logger
-	at    string // the route in the configuration
-	err   error
+// ruleBuilder turns the conditions of a route into a rule, and adds their list files to the plan. It keeps the first error.
+type ruleBuilder struct {
+	plan      *component.Plan
+	files     *filecache.Cache
+	log       *slog.Logger
+	keyPrefix string // Such as "listeners.web.routes[0].".
+	err       error
 }
 
-func (u *ruleUser) rule(c *configs.Route) route.Rule {
+func (b *ruleBuilder) rule(c *configs.Route) route.Rule {
 	return route.Rule{
-		ServerName: useList(u, "sni_file", c.SNI, c.SNIFile, hostList()),
-		ClientID:   useList(u, "client_id_file", c.ClientID, c.ClientIDFile, nameList()),
-		Username:   useList(u, "username_file", c.Username, c.UsernameFile, nameList()),
-		CommonName: useList(u, "client_cn_file", c.ClientCN, c.ClientCNFile, nameList()),
-		Host:       useList(u, "host_file", c.Host, c.HostFile, hostList()),
-		Path:       useList(u, "", c.Paths(), "", nameList()),
-		Source:     useList(u, "source_file", c.Source, c.SourceFile, addressList()),
+		ServerName: useList(b, "sni_file", c.SNI, c.SNIFile, hostList()),
+		ClientID:   useList(b, "client_id_file", c.ClientID, c.ClientIDFile, nameList()),
+		Username:   useList(b, "username_file", c.Username, c.UsernameFile, nameList()),
+		CommonName: useList(b, "client_cn_file", c.ClientCN, c.ClientCNFile, nameList()),
+		Host:       useList(b, "host_file", c.Host, c.HostFile, hostList()),
+		Path:       useList(b, "", c.Paths(), "", nameList()),
+		Source:     useList(b, "source_file", c.Source, c.SourceFile, addressList()),
 		Share:      shareOf(c),
 		Group:      c.Group(),
 	}
 }
 
-// shareOf returns the share of a route. Routes with other conditions have none unless it is smaller than 100 %.
+// noShare means that a rule takes all clients that meet its other conditions. 0 % is [route.None].
+const noShare route.Share = 0
+
+// shareOf returns the percentage of clients that a route takes. A route at 100 %, the default, gets noShare if it has conditions. Without
+// conditions it gets [route.All], so that `mqedge route` can lower its share.
 func shareOf(c *configs.Route) route.Share {
-	if text, _ := conditionsOf(c); c.Share == configs.Percent(route.All) && text != allClients {
-		return 0
+	if text, _ := describeConditions(c); c.Share == configs.Percent(route.All) && text != allClients {
+		return noShare
 	}
 	return route.ShareOf(int(c.Share))
 }
 
 const (
-	maxShown     = 3   // values of a condition
-	maxShownText = 100 // bytes of the conditions
+	maxShown     = 3   // Values per condition.
+	maxShownText = 100 // Bytes per route.
 )
 
 // allClients describes a route without conditions.
 const allClients = "all"
 
-// conditionsOf describes the conditions of a route, and lists their keys. The size of a share is not part of it, so that a migration has one number.
-func conditionsOf(c *configs.Route) (text, kind string) {
+// describeConditions returns the conditions of a route as text, and their keys as kind. Both omit the size of a share, so that a route
+// keeps its name and its counters while its share is raised.
+func describeConditions(c *configs.Route) (text, kind string) {
 	var parts, keys []string
 	add := func(key string, values []string, file string) {
 		if n := len(values); n > maxShown {

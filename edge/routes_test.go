@@ -19,7 +19,7 @@ func TestRoutesAreDescribedByTheirConditions(t *testing.T) {
 		{configs.Route{Share: 100_000, ClientID: strings.Split("abcdef", ""), ClientIDFile: "/etc/more.txt"}, "client_id a, b, c, 3 more, more.txt", "client_id"},
 		{configs.Route{Share: 100_000, Username: []string{strings.Repeat("ü", 60)}}, "username " + strings.Repeat("ü", 45) + "…", "username"},
 	} {
-		if text, kind := conditionsOf(&c.route); text != c.text || kind != c.kind {
+		if text, kind := describeConditions(&c.route); text != c.text || kind != c.kind {
 			t.Errorf("%q of kind %q, want %q of kind %q", text, kind, c.text, c.kind)
 		}
 	}

@@ -22,7 +22,7 @@ func TestTheRouteWithAShareIsTheOneThatIsSetByHand(t *testing.T) {
 		"none":                        {[]configs.Route{test}, map[string]int{}},
 		"to no upstream":              {[]configs.Route{{Refuse: true, Share: 5000}, {Redirect: "https", Share: all}}, map[string]int{}},
 	} {
-		if got := settable(&configs.Listener{Routes: c.routes}); !maps.Equal(got, c.want) {
+		if got := settableRoutes(&configs.Listener{Routes: c.routes}); !maps.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}

@@ -19,37 +19,62 @@ import (
 const (
 	// quickCloseInterval is the time between two closes in a quick stop. It spreads the wills and hook calls that EMQX has to handle.
 	quickCloseInterval = time.Second / 10_000
-	// maxQuickStop leaves the last QoS 2 exchanges their time, so that any number of clients is closed within 30 s.
+	// maxQuickStop caps the time over which a quick stop closes clients. Even with 5 s more for the last QoS 2 exchanges, any number of
+	// clients is gone within 30 s.
 	maxQuickStop = 20 * time.Second
-	// lastCloses is how long closed connections may take to end: a second for a write in progress, and more for a busy host.
-	lastCloses = 5 * time.Second
-	// lastCalls is how long gRPC calls may take beyond the deadline of a drain. EMQX waits that long for an answer.
-	lastCalls = 5 * time.Second
-	// rebindWithin is how long existing gRPC connections are served after their listener has closed. A process that waits for the address has it by then, so that EMQX
-	// can connect again when its connections close.
-	rebindWithin = 200 * time.Millisecond
+	// lastClosesTimeout is how long closed connections may take to end: a second for a write in progress, and more for a busy host.
+	lastClosesTimeout = 5 * time.Second
+	// lastCallsTimeout is how long gRPC calls may take beyond the deadline of a drain. EMQX waits that long for an answer.
+	lastCallsTimeout = 5 * time.Second
+	// rebindGrace is how long gRPC connections outlive their listening socket, so that a waiting process can bind the address.
+	rebindGrace = 200 * time.Millisecond
 )
 
-// shutdown ends a process: drain closes its connections over time, and close stops what is left.
+// shutdown ends a process: drain closes its connections gracefully, and close then cuts off the rest. In this file, clients are all
+// connections except gRPC, and devices are the clients that stay connected: MQTT, TCP and WebSocket. Notifications are hook calls that
+// mqedge has acknowledged early, and must still deliver to a hook server.
+//
+// By default, a stop is a quick stop. It assumes that devices cannot reconnect until this process has exited and a new one has started.
+// So it closes them quickly, and gives up on requests, calls and stalled notifications once they have been offline for maxStopWait.
+//
+// drain calls drainReplaced after an upgrade, and drainLast for a stop. Both call drainClients and then drainCalls, which ends with
+// drainUpstream for each gRPC upstream. drainUpstream waits for the notifications, and comes last because any call may add one.
+//
+// After an upgrade, the next process already accepts clients and answers hooks, so gRPC need not wait for the clients:
+//
+//  1. finishSetups closes the listening sockets, and lets each gRPC connection close between two calls. It then waits for the clients
+//     that are still connecting, so that they are handed over instead of drained.
+//  2. drainClients closes the clients that could not be handed over.
+//  3. drainCalls waits for the remaining calls.
+//
+// In a stop, no other process answers hooks. EMQX reconnects to a hook server only when it has a call to make, and refuses its clients
+// until that works. So gRPC is served as long as possible, and then ends at once:
+//
+//  1. drain keeps accepting for drain.delay, until load balancers have noticed that the process is not ready.
+//  2. drainLast stops accepting clients, and drainClients closes them. EMQX calls hooks for these closes.
+//  3. leaveGossip frees the gossip port. In a restart, the next process can then join the cluster before it has to answer calls.
+//  4. deliverNotifications waits before gRPC closes, so that the wait for a hook server that is down does not prolong EMQX's outage.
+//  5. The listening sockets for gRPC close before its connections, so that the next process has the address when EMQX reconnects.
+//  6. drainCalls waits for the remaining calls.
 type shutdown struct {
-	stop        context.Context // ends when the operator does not want to wait any longer
-	current     *inForce
+	stop        context.Context // It ends when the operator does not want to wait any longer.
+	current     *currentGeneration
 	upgrades    *upgrade.Tracker
 	maintenance *maintenance.Coordinator
-	incoming    *incomingHandover // nil unless an upgrade has started this process
+	incoming    *incomingHandover // Nil unless an upgrade has started this process.
 	outgoing    *atomic.Pointer[conns.Sender]
 	log         *slog.Logger
 
 	// These are set when drain or close begins. No reload changes them afterwards.
 	components *component.Set
 	g          *generation
-	all        []*proxy.Listener
-	over       time.Duration // The time over which drain closes the clients.
-	patience   patience
+	listeners  []*proxy.Listener
+	closeOver  time.Duration // The time over which drain closes the clients.
+	timeouts   stopTimeouts  // Set only for a quick stop; see closingTime.
 }
 
-// closingTime returns the time over which a process closes its clients. A stop is gradual only if something else can serve them. Otherwise
-// each client that is closed stays offline until the last one is, and a new process has started.
+// closingTime returns the time over which a process closes its clients. That is drain.over after an upgrade, or if the file sets
+// drain.over or drain.delay, which implies that a different edge can serve them. Otherwise the process makes a quick stop.
 func closingTime(d configs.Drain, replaced bool, connections int) time.Duration {
 	if replaced || d.Gradual() {
 		return d.Over
@@ -59,82 +84,83 @@ func closingTime(d configs.Drain, replaced bool, connections int) time.Duration 
 
 // drain closes the connections as configured. It returns when none is left, at the deadline, or when s.stop ends.
 func (s *shutdown) drain(components *component.Set) {
-	s.components, s.g, s.all = components, s.current.Load(), s.current.all()
+	s.components, s.g, s.listeners = components, s.current.Load(), s.current.allListeners()
 	d := s.g.config.Drain
 	s.maintenance.BeginStop(time.Now())
-	connections := active(s.all)
-	s.over = closingTime(d, s.upgrades.Replaced(), connections)
-	s.log.Info("draining", "connections", connections, "delay", d.Delay.String(), "over", s.over.String(), "deadline", d.Deadline.String())
-	drain := s.drainReplaced
+	connections := active(s.listeners)
+	s.closeOver = closingTime(d, s.upgrades.Replaced(), connections)
+	s.log.Info("draining", "connections", connections,
+		"delay", d.Delay.String(), "over", s.closeOver.String(), "deadline", d.Deadline.String())
+	drainConnections := s.drainReplaced
 	if s.upgrades.Replaced() {
 		if s.outgoing.Load().LeavesGossip() {
 			s.leaveGossip()
 		}
 		s.finishSetups()
 	} else {
-		drain = s.drainLast
-		beat.Sleep(s.stop, d.Delay) // Load balancers must notice first, since no other process takes new connections.
+		drainConnections = s.drainLast
+		beat.Sleep(s.stop, d.Delay)
 	}
-	s.incoming.refuseLate()
+	s.incoming.refuseLateArrivals()
 	ctx, cancel := context.WithTimeout(s.stop, d.Deadline)
 	defer cancel()
-	drain(ctx)
-	s.incoming.awaitPrevious(ctx, s.patience)
+	drainConnections(ctx)
+	s.incoming.awaitPrevious(ctx, s.timeouts)
 }
 
 // drainReplaced drains a process whose addresses the next process already serves.
 func (s *shutdown) drainReplaced(ctx context.Context) {
 	s.drainClients(ctx)
-	s.closeIdleCallers(ctx) // The protocol of some connections was not known before.
+	s.closeGRPCWhenIdle(ctx) // Again, because finishSetups did not know the protocol of every connection yet.
 	s.drainCalls(ctx)
 }
 
-// drainLast drains a process that no other one has replaced.
-//
-// EMQX connects to a hook server again only when it has a call to make, and refuses its clients until that works. So gRPC is served until all other connections
-// are closed, and then ends at once. A port that it shares with them stays open, and refuses them.
+// drainLast drains a process that no upgrade has replaced. [shutdown] explains the order.
 func (s *shutdown) drainLast(ctx context.Context) {
-	if d := s.g.config.Drain; !d.Gradual() && proxy.HasDevices(s.all) {
-		s.patience = patience{offlineSince: time.Now().Add(s.over), longTransfers: d.RaisesDeadline()}
+	if d := s.g.config.Drain; !d.Gradual() && proxy.HasDevices(s.listeners) {
+		// A drain.deadline above its default lets HTTP requests and gRPC calls (transfers) finish.
+		s.timeouts = stopTimeouts{offlineSince: time.Now().Add(s.closeOver), waitForTransfers: d.RaisesDeadline()}
 	}
-	callers, others := proxy.KeepCalls(s.all)
-	s.closeSockets(others)
-	proxy.EndIdle(s.all)
-	hadClients := proxy.HasClients(s.all)
+	grpcListeners, otherListeners := proxy.KeepCalls(s.listeners) // A port that gRPC shares with clients stays open, but only for gRPC.
+	s.closeSockets(otherListeners)
+	proxy.EndIdle(s.listeners) // Close the idle HTTP connections.
+	hadClients := proxy.HasClients(s.listeners)
 	s.drainClients(ctx)
 	s.leaveGossip()
-	if len(callers) > 0 && (hadClients || s.g.gossip != nil) {
-		// EMQX calls the hooks for the last closes, and the next process joins the cluster before it has to answer calls.
-		beat.Sleep(s.stop, overlap)
+	if len(grpcListeners) > 0 && (hadClients || s.g.gossip != nil) {
+		// Give EMQX time to call the hooks for the last closes, and a restarted process time to join the cluster.
+		beat.Sleep(s.stop, briefGrace)
 	}
 	s.deliverNotifications(ctx)
-	if len(callers) > 0 {
-		s.closeSockets(callers)
-		beat.Sleep(s.stop, rebindWithin)
+	if len(grpcListeners) > 0 {
+		s.closeSockets(grpcListeners)
+		beat.Sleep(s.stop, rebindGrace)
 	}
 	deadline, _ := ctx.Deadline()
-	last, cancel := context.WithDeadline(s.stop, deadline.Add(lastCalls))
+	extended, cancel := context.WithDeadline(s.stop, deadline.Add(lastCallsTimeout))
 	defer cancel()
-	s.closeIdleCallers(last)
-	s.drainCalls(last)
+	s.closeGRPCWhenIdle(extended)
+	s.drainCalls(extended)
 }
 
-// drainClients closes the connections that are not for gRPC over time, and the remaining ones when ctx or the patience ends.
+// drainClients closes the clients evenly over s.closeOver. It cuts off the rest when ctx ends or a quick stop gives up.
 func (s *shutdown) drainClients(ctx context.Context) {
-	proxy.SpareResponses(s.all, time.Now().Add(s.g.config.Drain.Over))
-	s.maintenance.CloseClients(s.over, time.Now())
-	paced, cancel := context.WithTimeout(ctx, s.over)
+	// Downloads without a Content-Length get drain.over to finish, unless a quick stop gives up earlier.
+	proxy.SpareResponses(s.listeners, time.Now().Add(s.g.config.Drain.Over))
+	s.maintenance.CloseClients(s.closeOver, time.Now())
+	paced, cancel := context.WithTimeout(ctx, s.closeOver)
 	defer cancel()
-	proxy.AwaitClients(paced, s.all)
-	proxy.FinishDrain(s.all)
-	ctx, cancel = s.patience.forTransfers(ctx, 0)
+	proxy.AwaitClients(paced, s.listeners)
+	proxy.FinishDrain(s.listeners)
+	ctx, cancel = s.timeouts.forTransfers(ctx, 0)
 	defer cancel()
 	switch {
-	case proxy.AwaitClients(ctx, s.all):
-	case gaveUp(ctx):
-		s.log.Warn("cutting off HTTP requests, because devices are offline", "connections", proxy.CloseClients(s.all), "remedy", transferRemedy)
+	case proxy.AwaitClients(ctx, s.listeners):
+	case quickStopTimedOut(ctx):
+		s.log.Warn("cutting off HTTP requests, because devices are offline",
+			"connections", proxy.CloseClients(s.listeners), "remedy", transferRemedy)
 	case s.stop.Err() == nil:
-		s.log.Warn("drain.deadline reached; closing the remaining connections", "connections", proxy.CloseClients(s.all))
+		s.log.Warn("drain.deadline reached; closing the remaining connections", "connections", proxy.CloseClients(s.listeners))
 	}
 }
 
@@ -143,8 +169,9 @@ func (s *shutdown) leaveGossip() {
 	if s.g.gossip == nil {
 		return
 	}
+	// Leaving withdraws the endpoints that this process announces, but its own calls still need them. So the pools stop following gossip.
 	for name := range s.g.upstreams {
-		s.components.Stop("upstreams." + name + ".gossip") // Calls still need the endpoints that this process announces itself.
+		s.components.Stop("upstreams." + name + ".gossip")
 	}
 	if err := s.g.gossip.node.Leave(s.stop); err != nil {
 		s.log.Warn("cannot notify all gossip members that this process is leaving", "error", err)
@@ -157,49 +184,48 @@ func (s *shutdown) leaveGossip() {
 func (s *shutdown) finishSetups() {
 	ctx, cancel := context.WithTimeout(s.stop, s.g.config.Drain.Deadline)
 	defer cancel()
-	s.closeSockets(s.all)
-	s.closeIdleCallers(ctx)
+	s.closeSockets(s.listeners)
+	s.closeGRPCWhenIdle(ctx)
 	sender := s.outgoing.Load()
 	if sender == nil {
-		proxy.Settle(ctx, s.all)
+		proxy.Settle(ctx, s.listeners) // Wait until no client is still connecting.
 		return
 	}
 	go func() {
 		select {
-		case <-sender.Rejected(): // The clients would be served only to be drained.
+		case <-sender.Rejected(): // The next process refuses the clients, so waiting is useless.
 			cancel()
 		case <-ctx.Done():
 		}
 	}()
-	proxy.Settle(ctx, s.all)
+	proxy.Settle(ctx, s.listeners)
 	select {
 	case <-sender.Settled():
 	case <-ctx.Done():
 	}
 }
 
-// closeIdleCallers closes each gRPC connection as soon as it has no call in progress, but does not wait for it.
-func (s *shutdown) closeIdleCallers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, overlap)
+// closeGRPCWhenIdle makes each gRPC connection close as soon as it has no call in progress. It does not wait for the closes.
+func (s *shutdown) closeGRPCWhenIdle(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, briefGrace)
 	defer cancel()
-	proxy.DrainCalls(ctx, s.all)
+	proxy.DrainCalls(ctx, s.listeners)
 }
 
-// deliverNotifications waits until providers have received the early-acknowledged notifications, or ctx ends. Calls are still served, so that EMQX does not wait
-// for the next process while a provider is down.
+// deliverNotifications waits until the queued notifications have been sent, ctx ends, or a quick stop gives up.
 func (s *shutdown) deliverNotifications(ctx context.Context) {
 	for _, up := range s.g.upstreams {
 		if up.calls != nil {
-			delivering, cancel := s.patience.forNotifications(ctx, up.calls)
+			delivering, cancel := s.timeouts.forNotifications(ctx, up.calls)
 			up.calls.carrier.Deliver(delivering) // drainUpstream logs what is left.
 			cancel()
 		}
 	}
 }
 
-// drainCalls waits until the connections are closed and early-acknowledged notifications are delivered, or ctx ends.
+// drainCalls waits until the gRPC connections are closed and the notifications are delivered, or ctx ends.
 func (s *shutdown) drainCalls(ctx context.Context) {
-	s.awaitCallers(ctx)
+	s.awaitGRPCClosed(ctx)
 	if s.stop.Err() != nil {
 		return
 	}
@@ -210,32 +236,32 @@ func (s *shutdown) drainCalls(ctx context.Context) {
 	}
 }
 
-// awaitCallers waits until the connections are closed, or ctx or the patience ends. Even if requests have used the patience up, the hook
-// calls in progress get a moment.
-func (s *shutdown) awaitCallers(ctx context.Context) {
-	ctx, cancel := s.patience.forTransfers(ctx, overlap)
+// awaitGRPCClosed waits until the connections are closed, ctx ends, or a quick stop gives up. Hook calls in progress get a moment even if
+// HTTP requests have used up the time of a quick stop.
+func (s *shutdown) awaitGRPCClosed(ctx context.Context) {
+	ctx, cancel := s.timeouts.forTransfers(ctx, briefGrace)
 	defer cancel()
 	s.waitForConnections(ctx)
-	switch callers := proxy.Callers(s.all); {
-	case callers == 0, s.stop.Err() != nil:
-	case gaveUp(ctx):
-		s.log.Warn("cutting off gRPC calls, because devices are offline", "connections", callers, "remedy", transferRemedy)
-		proxy.CloseAll(s.all, reason.Shutdown)
+	switch remaining := proxy.Callers(s.listeners); {
+	case remaining == 0, s.stop.Err() != nil:
+	case quickStopTimedOut(ctx):
+		s.log.Warn("cutting off gRPC calls, because devices are offline", "connections", remaining, "remedy", transferRemedy)
+		proxy.CloseAll(s.listeners, reason.Shutdown)
 	default:
-		s.log.Warn("drain.deadline reached while gRPC calls were still in progress", "connections", callers)
+		s.log.Warn("drain.deadline reached while gRPC calls were still in progress", "connections", remaining)
 	}
 }
 
 // drainUpstream waits for the last notifications of an upstream, and logs how many are lost.
 func (s *shutdown) drainUpstream(ctx context.Context, name string, c *calls) {
-	ctx, cancel := s.patience.forNotifications(ctx, c)
+	ctx, cancel := s.timeouts.forNotifications(ctx, c)
 	defer cancel()
 	if c.carrier.Drain(ctx) == nil {
 		return
 	}
 	switch lost, _ := c.carrier.Backlog(); {
 	case lost == 0:
-	case gaveUp(ctx):
+	case quickStopTimedOut(ctx):
 		s.log.Warn("dropping early-acknowledged notifications that no hook server takes, because devices are offline",
 			"upstream", name, "notifications", lost, "remedy", notificationRemedy)
 	default:
@@ -245,7 +271,7 @@ func (s *shutdown) drainUpstream(ctx context.Context, name string, c *calls) {
 
 // waitForConnections returns when all connections have ended, or ctx has.
 func (s *shutdown) waitForConnections(ctx context.Context) {
-	gone, all := make(chan struct{}), s.all
+	gone, all := make(chan struct{}), s.listeners
 	go func() {
 		defer close(gone)
 		for _, l := range all {
@@ -259,13 +285,13 @@ func (s *shutdown) waitForConnections(ctx context.Context) {
 }
 
 // closeSockets stops accepting connections for these listeners.
-func (s *shutdown) closeSockets(of []*proxy.Listener) {
+func (s *shutdown) closeSockets(listeners []*proxy.Listener) {
 	var closed []string
-	for _, socket := range s.g.socketsOf(of) {
+	for _, socket := range s.g.socketsOf(listeners) {
 		if s.upgrades.Replaced() {
-			socket.Close() // The next process has the same queue.
+			socket.Close() // The next process shares the accept queue.
 		} else {
-			socket.finish()
+			socket.closeSavingQueue()
 		}
 		closed = append(closed, socket.component)
 	}
@@ -274,14 +300,14 @@ func (s *shutdown) closeSockets(of []*proxy.Listener) {
 
 // close closes all sockets and connections.
 func (s *shutdown) close(components *component.Set) {
-	s.components, s.g, s.all = components, s.current.Load(), s.current.all()
-	s.incoming.refuseLate()
-	s.closeSockets(s.all)
-	proxy.CloseAll(s.all, reason.Shutdown)
-	ctx, cancel := context.WithTimeout(context.Background(), lastCloses)
+	s.components, s.g, s.listeners = components, s.current.Load(), s.current.allListeners()
+	s.incoming.refuseLateArrivals()
+	s.closeSockets(s.listeners)
+	proxy.CloseAll(s.listeners, reason.Shutdown)
+	ctx, cancel := context.WithTimeout(context.Background(), lastClosesTimeout)
 	defer cancel()
 	s.waitForConnections(ctx)
 	if s.g.admin != nil && s.upgrades.Replaced() {
-		<-s.g.admin.ended // It may have requests to answer.
+		<-s.g.admin.ended // The admin server may still have requests to answer.
 	}
 }

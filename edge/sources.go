@@ -62,7 +62,7 @@ func useSource[S discovery.Source](up *upstreamPlan, name string, settings any, 
 	inventory := up.inventory
 	return component.Use(up.plan, component.Spec[S]{
 		Name: up.component(name), Settings: settings,
-		Stateless: "the inventory passes on its report",
+		Stateless: "the inventory passes on its report", // Why an upgrade passes nothing on.
 		Open:      open,
 		Run:       func(ctx context.Context, source S) { inventory.Follow(ctx, name, source) },
 	})

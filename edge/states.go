@@ -26,7 +26,7 @@ func (up *upstream) members() []admin.Endpoint {
 	all := []admin.Endpoint{}
 	for _, known := range up.pool.Status().Endpoints {
 		e := admin.Endpoint{EndpointStatus: known, Container: containers[known.Address], Announcement: up.announcementOf(known.Address)}
-		e.Reason = up.mismatches.Explain(e.Address, e.Reason, time.Now())
+		e.Reason = up.proxyMismatches.Explain(e.Address, e.Reason, time.Now())
 		if i := slices.IndexFunc(providers, func(p exhook.ProviderStatus) bool { return p.Address == e.Address }); i >= 0 {
 			e.Provider = &providers[i]
 		}
@@ -46,11 +46,11 @@ func (up *upstream) announcementOf(address string) string {
 	return admin.NotAnnounced
 }
 
-// absent returns the endpoints outside the pool that still have connections, or that their source reports as unready. It skips those of
-// members, which may have left the pool a moment ago.
-func (up *upstream) absent(members []admin.Endpoint) (all []admin.Endpoint) {
+// absent returns the endpoints outside the pool that still have connections, or that their source reports as unready. It skips the
+// endpoints in inPool, so that one that has just left the pool is not listed twice.
+func (up *upstream) absent(inPool []admin.Endpoint) (all []admin.Endpoint) {
 	for _, a := range up.inventory.Absent() {
-		if !slices.ContainsFunc(members, func(m admin.Endpoint) bool { return m.Address == a.Endpoint.Address }) {
+		if !slices.ContainsFunc(inPool, func(m admin.Endpoint) bool { return m.Address == a.Endpoint.Address }) {
 			all = append(all, absentEndpoint(a.Endpoint, a.Status))
 		}
 	}

@@ -31,7 +31,7 @@ import (
 
 // status assembles what the admin server shows, from snapshots of the parts that own the state. It implements [admin.Source].
 type status struct {
-	current     *inForce
+	current     *currentGeneration
 	journal     *journal.Journal
 	maintenance *maintenance.Coordinator
 	hookGate    *hookgate.Gate
@@ -54,7 +54,7 @@ func (s *status) Listeners() []admin.Listener {
 		l, c := g.listeners[name], g.config.Listeners[name]
 		a := admin.Listener{Name: name, Addresses: []string{}, Protocol: c.Protocol, TLS: l.certs != nil, Upstream: c.Upstream, MaxConnections: c.MaxConnections, Stats: l.proxy.Stats(), Shares: s.maintenance.Shares(name)}
 		if l.certs != nil {
-			a.Accepts = l.certs.Status().Exceptions
+			a.Accepts = l.certs.Status().Exceptions // The allowed insecure TLS features.
 		}
 		for _, sock := range l.sockets {
 			a.Addresses = append(a.Addresses, sock.Addr().String())
@@ -70,7 +70,8 @@ func (s *status) Upstreams() []admin.Upstream {
 	for _, name := range slices.Sorted(maps.Keys(g.upstreams)) {
 		up := g.upstreams[name]
 		u := admin.Upstream{Name: name, Protocol: g.protocols[name], UnmatchedNodes: s.hookGate.Unmatched(name)}
-		u.Rebalances = g.config.Upstreams[name].Rebalance.DisconnectsPerSecond > 0 || g.protocols[name] == string(proxy.GRPC) || g.protocols[name] == string(proxy.HTTP)
+		balancesEachRequest := g.protocols[name] == string(proxy.GRPC) || g.protocols[name] == string(proxy.HTTP)
+		u.Rebalances = g.config.Upstreams[name].Rebalance.DisconnectsPerSecond > 0 || balancesEachRequest
 		if up.certs != nil {
 			u.Accepts = up.certs.Status().Exceptions
 		}
@@ -78,7 +79,7 @@ func (s *status) Upstreams() []admin.Upstream {
 			u.Delivery = up.delivery.Result()
 		}
 		u.DiscoveryError = up.kubernetes.Trouble()
-		if up.calls != nil && up.calls.aware {
+		if up.calls != nil && up.calls.handlesHooks {
 			u.ExHook = up.calls.carrier.Status()
 		}
 		u.Endpoints = up.allEndpoints()
@@ -117,7 +118,7 @@ func (s *status) Drains() admin.Drains { return s.maintenance.Drains(time.Now())
 func (s *status) Limits() limits.Usage { return s.limits.Usage() }
 
 func (s *status) Members() []gossip.Member {
-	if node := s.current.node(); node != nil {
+	if node := s.current.gossipNode(); node != nil {
 		return node.Members()
 	}
 	return nil
@@ -132,10 +133,10 @@ func (s *status) Announcements() announce.Status {
 
 func (s *status) Certificates() []admin.Certificate {
 	var broken, out []admin.Certificate
-	at := make(map[string]int) // in out, by file
+	at := make(map[string]int) // Indexes in out, by file.
 	add := func(owner string, st certs.Status) {
 		if st.Error != "" && len(st.Certificates) == 0 {
-			// An upstream may have CAs alone.
+			// An upstream may have CAs but no certificate, so the error needs an entry of its own.
 			broken = append(broken, admin.Certificate{
 				CertificateStatus: certs.CertificateStatus{CertFile: "CAs of " + owner, Names: []string{}}, Listeners: []string{owner}, Error: st.Error,
 			})
@@ -166,7 +167,7 @@ func (s *status) Certificates() []admin.Certificate {
 
 // describeACME adds what is known of the orders of certificates, also of those that do not exist yet.
 func (s *status) describeACME(all []admin.Certificate) []admin.Certificate {
-	for _, order := range s.current.automatic() {
+	for _, order := range s.current.acmeStatuses() {
 		i := slices.IndexFunc(all, func(c admin.Certificate) bool { return c.CertFile == order.File })
 		if i < 0 {
 			i = len(all)
@@ -186,7 +187,7 @@ func (s *status) describeACME(all []admin.Certificate) []admin.Certificate {
 }
 
 func (s *status) Connections(f group.Filter, limit int) (total int, some iter.Seq[proxy.Connection]) {
-	all := s.current.all()
+	all := s.current.allListeners()
 	slices.SortFunc(all, func(a, b *proxy.Listener) int { return strings.Compare(a.Name(), b.Name()) })
 	var parts []iter.Seq[proxy.Connection]
 	left := limit
@@ -212,7 +213,7 @@ func (s *status) Connections(f group.Filter, limit int) (total int, some iter.Se
 
 func (s *status) Clients() iter.Seq[*group.Client] {
 	return func(yield func(*group.Client) bool) {
-		for _, l := range s.current.all() {
+		for _, l := range s.current.allListeners() {
 			for c := range l.Clients() {
 				if !yield(c) {
 					return
@@ -224,7 +225,7 @@ func (s *status) Clients() iter.Seq[*group.Client] {
 
 func (s *status) Refused(f refused.Filter) []refused.Entry {
 	var all []refused.Entry
-	for _, l := range s.current.all() {
+	for _, l := range s.current.allListeners() {
 		all = append(all, l.Refused(f)...)
 	}
 	refused.Sort(all)

@@ -21,9 +21,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// settleWithin is how long a handover waits for clients that are still connecting, and for gRPC calls in progress. Slower clients are
+// inFlightTimeout is how long a handover waits for clients that are still connecting, and for gRPC calls in progress. Slower clients are
 // handed over later, after the upgrade is complete.
-const settleWithin = 5 * time.Second
+const inFlightTimeout = 5 * time.Second
 
 // UpgradeOptions describe the new process of an upgrade.
 type UpgradeOptions struct {
@@ -48,7 +48,7 @@ func (o UpgradeOptions) launcher() upgrade.Launcher {
 // If the upgrade fails, or if ctx ends before the new process serves, Upgrade returns an error and this process keeps serving. Reloads fail
 // during an upgrade. Upgrade must not be called concurrently.
 func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
-	e.upgrades.AwaitRelease(ctx) // Connections from the previous process may still be arriving.
+	e.upgrades.AwaitRelease(ctx) // Wait until the upgrade that started this process has finished.
 	e.upgrades.Begin(time.Now())
 	u := &upgrader{
 		options: o, state: handover.New(e.options.Version), life: e.life, current: &e.current, upgrades: e.upgrades, relay: e.relay,
@@ -70,7 +70,7 @@ func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
 // RefuseUpgrade records that an upgrade could not begin, so that the status and the metrics show the failure. An operator who has requested
 // the upgrade with a signal gets no other response.
 func (e *Edge) RefuseUpgrade(why error) {
-	if !e.upgrades.Frozen() {
+	if alreadyUpgrading := e.upgrades.Frozen(); !alreadyUpgrading {
 		e.upgrades.Fail(time.Now(), why)
 	}
 }
@@ -83,7 +83,7 @@ func (e *Edge) Replaced() bool { return e.upgrades.Replaced() }
 type upgrader struct {
 	options    UpgradeOptions
 	life       *lifecycle
-	current    *inForce
+	current    *currentGeneration
 	upgrades   *upgrade.Tracker
 	relay      *relay.Relay
 	limits     *limits.Limits
@@ -140,25 +140,28 @@ func (u *upgrader) successorLog() *slog.Logger {
 }
 
 // handOver passes the connections and the remaining work to the new process, which is already serving.
-func (u *upgrader) handOver(living context.Context) error {
-	if err := u.handOverConnections(living); err != nil {
+func (u *upgrader) handOver(ctx context.Context) error {
+	if err := u.handOverConnections(ctx); err != nil {
 		return err
 	}
-	u.life.exclusively(u.release)
+	u.life.exclusively(u.releaseExclusive)
 	if u.options.Serving != nil {
 		u.options.Serving(u.successor.Pid())
 	}
-	u.successor.Release()
+	u.successor.Release() // The new process may now take over the released resources.
 	if u.sender != nil {
+		// Linger passes on slow clients and hook notifications, and reports the connections that remain: in this process (Own), in its
+		// predecessors (Earlier), and how many are in setup (Unserved).
 		remaining := conns.Remaining{
 			Stalled:  func() bool { return !deliversNotifications(u.current) },
-			Unserved: func() int { return proxy.Unserved(u.current.all()) + u.upgrades.PreviousUnserved() },
-			Own:      func() int { return active(u.current.all()) }, Earlier: u.upgrades.PreviousClients, Notifiers: u.current.Load().notifiers(),
+			Unserved: func() int { return proxy.Unserved(u.current.allListeners()) + u.upgrades.PreviousUnserved() },
+			Own:      func() int { return active(u.current.allListeners()) },
+			Earlier:  u.upgrades.PreviousClients, Notifiers: u.current.Load().notifiers(),
 		}
 		u.outgoing.Store(u.sender)
-		u.life.linger(func(ctx context.Context) { u.sender.Linger(ctx, remaining) })
+		u.life.goUntilClose(func(ctx context.Context) { u.sender.Linger(ctx, remaining) })
 	}
-	go u.watchSuccessor(living)
+	go u.watchSuccessor(ctx)
 	return nil
 }
 
@@ -207,9 +210,9 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 	if u.channel == nil {
 		return nil
 	}
-	// The gRPC listeners are added below, if the new process can adopt their connections.
-	_, clients := proxy.Split(u.current.all())
-	report := upgrade.Report{State: upgrade.HandingOver, At: time.Now(), Connections: active(clients)}
+	// Split leaves out the gRPC listeners. They are added below if the new process can adopt their connections (TakesCalls).
+	_, listeners := proxy.Split(u.current.allListeners())
+	report := upgrade.Report{State: upgrade.HandingOver, At: time.Now(), Connections: active(listeners)}
 	var took time.Duration
 	u.sender, err = conns.Connect(conns.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Sent: func(total int) {
 		took, report.Moved = time.Since(report.At), total
@@ -228,13 +231,13 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 		return nil
 	}
 	if u.sender.TakesCalls() {
-		if err = u.sender.Prepare(u.current.Load().preparation()); err != nil {
+		if err = u.sender.Prepare(u.current.Load().grpcPreparation()); err != nil {
 			return err
 		}
-		clients = u.current.all()
+		listeners = u.current.allListeners()
 		report.At = time.Now()
 	}
-	for _, s := range u.current.Load().socketsOf(clients) {
+	for _, s := range u.current.Load().socketsOf(listeners) {
 		s.Pause()
 		defer func() {
 			if err != nil {
@@ -242,9 +245,9 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 			}
 		}()
 	}
-	report.Connections = active(clients) // Count again, because clients were accepted until the pause.
+	report.Connections = active(listeners) // Count again, because clients were accepted until the pause.
 	u.upgrades.Publish(report)
-	final, err := u.sender.SendAll(ctx, clients, settleWithin)
+	final, err := u.sender.SendAll(ctx, listeners, inFlightTimeout)
 	if err != nil {
 		return err
 	}
@@ -271,28 +274,29 @@ func (u *upgrader) saveAgain() (state []byte) {
 	return state
 }
 
-// release gives up what only one process at a time can have: the gossip membership, the state files and the admin address.
+// releaseExclusive gives up what only one process at a time can have: the gossip membership, the state files and the admin address.
 //
 // The gossip node stops without telling the other members that it leaves. Leaving would withdraw this host's endpoints, although the new
 // process announces the same endpoints.
-func (u *upgrader) release(components *component.Set) {
+func (u *upgrader) releaseExclusive(components *component.Set) {
 	u.upgrades.Replace()
 	g := u.current.Load()
-	// If the new process has no gossip, this process must really leave and withdraw its endpoints. The drain does that later, so that the
-	// new process need not wait for it.
-	if !u.sender.LeavesGossip() {
+	// If the new process has no gossip, the node keeps running for now, because it must really leave and withdraw its endpoints. The drain
+	// does that later, so that the new process need not wait for it.
+	successorLacksGossip := u.sender.LeavesGossip() // It is false for a nil sender.
+	if !successorLacksGossip {
 		stopGossip(components)
 	}
 	components.Stop(stateFileComponent)
 	for name, up := range g.upstreams {
 		if c := g.config.Upstreams[name]; up.calls != nil && c.ExHook != nil {
 			s := callSettings(c, u.relay, up.dialer)
-			s.Hooks.StateFile = ""
+			s.Hooks.StateFile = "" // Stop writing the hooks' state file.
 			up.calls.carrier.Configure(s)
 		}
 	}
 	if g.admin != nil {
-		g.admin.listener.Mute()
+		g.admin.listener.Mute() // Stop accepting, but keep answering.
 	}
 }
 

@@ -26,24 +26,24 @@ import (
 	"github.com/mqedge/mqedge/proxy/web"
 )
 
-// upstream is what an upstream consists of that others use.
+// upstream holds the running components of one configured upstream.
 type upstream struct {
-	pool       *balancer.Pool
-	inventory  *discovery.Inventory
-	gossip     *gossipsource.Source // nil = no endpoints from gossip
-	kubernetes *kubernetes.Source   // nil = no endpoints from Kubernetes
-	mismatches *endpoints.Mismatches
-	verifier   *endpoints.Verifier
-	check      *endpoints.Check   // nil = no active check
-	delivery   *delivery.Check    // nil = no delivery check
-	judgedBy   []*delivery.Check  // its own delivery check, or else those of other upstreams
-	sources    *ports.Set         // source ports of connections to endpoints; empty where the kernel chooses
-	addresses  []netip.Addr       // of sources
-	certs      *certs.ClientStore // nil = plain TCP to the endpoints
-	dialer     dial.Dialer        // for everything that connects to the endpoints
-	requests   *web.Upstream      // nil for upstreams without HTTP
-	calls      *calls             // nil for upstreams of streams
-	route      *proxy.Route       // how connections get here
+	pool            *balancer.Pool
+	inventory       *discovery.Inventory
+	gossip          *gossipsource.Source  // Nil without discovery by gossip.
+	kubernetes      *kubernetes.Source    // Nil without discovery by Kubernetes.
+	proxyMismatches *endpoints.Mismatches // The endpoints that disagree with send_proxy about the PROXY protocol.
+	verifier        *endpoints.Verifier   // It probes endpoints to which connections have failed.
+	check           *endpoints.Check      // Nil without an active health check.
+	delivery        *delivery.Check       // Nil without a delivery check of its own.
+	coveringChecks  []*delivery.Check     // Its own delivery check or, for MQTT, those of other upstreams that may share its nodes.
+	sourcePorts     *ports.Set            // Empty if the kernel chooses the source ports.
+	sourceAddrs     []netip.Addr
+	certs           *certs.ClientStore // Nil without TLS to the endpoints.
+	dialer          dial.Dialer        // For all connections to the endpoints.
+	requests        *web.Upstream      // Nil without HTTP.
+	calls           *calls             // Nil without gRPC.
+	route           *proxy.Route       // What listeners need to send connections here.
 }
 
 // upstreamPlan adds the components of one upstream to a plan.
@@ -53,7 +53,7 @@ type upstreamPlan struct {
 	name   string
 	config *configs.Upstream
 
-	inheritedHealth []balancer.HealthState // from the previous process; applied once the pool has endpoints
+	inheritedHealth []balancer.HealthState // From the previous process; applied once the pool has endpoints.
 }
 
 func (p *planner) useUpstreams() (err error) {
@@ -65,8 +65,8 @@ func (p *planner) useUpstreams() (err error) {
 	return nil
 }
 
-// useUpstream adds an upstream. What fills the pool comes before what watches over its endpoints, except that gossip needs the
-// verifier for its probes.
+// useUpstream adds an upstream. Discovery starts before the health checks, except for the verifier, which the gossip source needs for
+// its probes.
 func (p *planner) useUpstream(name string) (*upstream, error) {
 	up := &upstreamPlan{planner: p, upstream: &upstream{}, name: name, config: p.g.config.Upstreams[name]}
 	err := untilError(
@@ -110,16 +110,16 @@ func isConnected(p *balancer.Pool) bool { return len(datapath.Connected(p)) > 0 
 func (up *upstreamPlan) useSourceAddresses() (err error) {
 	var inUse []netip.Addr
 	if running := up.old.upstreams[up.name]; running != nil {
-		inUse = running.addresses
+		inUse = running.sourceAddrs
 	}
-	if up.addresses, err = sourceAddresses(up.name, up.config.SourceAddresses, inUse); err != nil {
+	if up.sourceAddrs, err = sourceAddresses(up.name, up.config.SourceAddresses, inUse); err != nil {
 		return err
 	}
-	up.sources, err = component.Use(up.plan, component.Spec[*ports.Set]{
+	up.sourcePorts, err = component.Use(up.plan, component.Spec[*ports.Set]{
 		Name:      up.component("source_addresses"),
 		Stateless: "each connection that is handed over brings its source port",
 		Open:      func(*ports.Set) (*ports.Set, error) { return ports.New(), nil },
-		Configure: func(s *ports.Set) { s.Configure(up.addresses, up.g.localPorts()) },
+		Configure: func(s *ports.Set) { s.Configure(up.sourceAddrs, up.g.localPorts()) },
 		InUse:     whileConnected[*ports.Set](up.pool),
 	})
 	return err
@@ -131,7 +131,7 @@ func (up *upstreamPlan) useTLS() (err error) {
 		return nil
 	}
 	up.certs, err = component.Use(up.plan, component.Spec[*certs.ClientStore]{
-		Name: up.component("tls"), Settings: up.g.reads,
+		Name: up.component("tls"), Settings: up.g.loadCount, // Every reload rereads the files.
 		Stateless: "it is read from files",
 		Open: func(*certs.ClientStore) (*certs.ClientStore, error) {
 			o := clientOptions(c)
@@ -150,9 +150,9 @@ func (up *upstreamPlan) useTLS() (err error) {
 func (up *upstreamPlan) useDialer() error {
 	c := up.config
 	up.dialer = dial.Dialer{Names: up.names, TCP: tcpOptions(c.TCP), Proxy: dial.ProxyVersion(c.SendProxy), Timeout: c.ConnectTimeout, Authority: c.Authority}
-	up.dialer.Calls = up.g.ownCalls[up.name]
-	if len(up.addresses) > 0 {
-		up.dialer.Sources = up.sources
+	up.dialer.Calls = up.g.ownCalls[up.name] // Headers and path prefix for gRPC calls, such as health checks.
+	if len(up.sourceAddrs) > 0 {
+		up.dialer.Sources = up.sourcePorts
 	}
 	if up.certs != nil {
 		up.dialer.TLS = up.certs.ClientConfig
@@ -162,7 +162,7 @@ func (up *upstreamPlan) useDialer() error {
 }
 
 func (up *upstreamPlan) useVerifier() (err error) {
-	up.mismatches, err = component.Use(up.plan, component.Spec[*endpoints.Mismatches]{
+	up.proxyMismatches, err = component.Use(up.plan, component.Spec[*endpoints.Mismatches]{
 		Name: up.component("send_proxy"), Settings: up.dialer.Proxy,
 		Stateless: "the next failed probe finds a mismatch again",
 		Open: func(*endpoints.Mismatches) (*endpoints.Mismatches, error) {
@@ -178,7 +178,7 @@ func (up *upstreamPlan) useVerifier() (err error) {
 		Open:      func(*endpoints.Verifier) (*endpoints.Verifier, error) { return endpoints.NewVerifier(up.pool), nil },
 		Configure: func(v *endpoints.Verifier) {
 			v.Configure(endpoints.VerifierSettings{
-				Protocol: proxy.Protocol(up.g.protocols[up.name]), Dialer: up.dialer, Mismatches: up.mismatches,
+				Protocol: proxy.Protocol(up.g.protocols[up.name]), Dialer: up.dialer, Mismatches: up.proxyMismatches,
 			})
 		},
 		Run: func(ctx context.Context, v *endpoints.Verifier) { v.Run(ctx) },
@@ -196,7 +196,8 @@ func (up *upstreamPlan) useCheck() (err error) {
 		Stateless: "the pool passes on the health states",
 		Open: func(*endpoints.Check) (*endpoints.Check, error) {
 			return endpoints.NewCheck(endpoints.CheckOptions{
-				CheckSettings: settings, Ports: ports, Upstream: up.name, Pool: up.pool, ClientID: up.probeName + "-" + up.name, Mismatches: up.mismatches, Log: up.log,
+				CheckSettings: settings, Ports: ports, Upstream: up.name, Pool: up.pool, ClientID: up.probeName + "-" + up.name,
+				Mismatches: up.proxyMismatches, Log: up.log,
 			}), nil
 		},
 		Configure: func(c *endpoints.Check) { c.Configure(up.dialer, up.gossip) },
@@ -205,12 +206,13 @@ func (up *upstreamPlan) useCheck() (err error) {
 	return err
 }
 
+// useHostWatch adds the component that ends connections to vanished hosts.
 func (up *upstreamPlan) useHostWatch() error {
 	_, err := component.Use(up.plan, component.Spec[*proxy.HostWatch]{
 		Name:      up.component("tcp"),
 		Stateless: "the next process tests the connections again",
 		Open: func(*proxy.HostWatch) (*proxy.HostWatch, error) {
-			return proxy.NewHostWatch(up.pool, up.current.all), nil
+			return proxy.NewHostWatch(up.pool, up.current.allListeners), nil
 		},
 		Configure: func(w *proxy.HostWatch) { w.Configure(up.dialer.TCP) },
 		Run:       func(ctx context.Context, w *proxy.HostWatch) { w.Run(ctx) },
@@ -228,7 +230,7 @@ func probeName() string {
 	return "mqedge-probe-" + host + "-" + strings.ToLower(rand.Text()[:6])
 }
 
-// useRequests adds what forwards HTTP requests to the endpoints, if a listener has any.
+// useRequests adds the component that forwards HTTP requests, if a listener sends any to this upstream.
 func (up *upstreamPlan) useRequests() (err error) {
 	if !up.g.served.With(up.name, string(proxy.HTTP)) {
 		return nil

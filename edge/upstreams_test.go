@@ -48,17 +48,17 @@ func TestACheckEndsWithItsSettingsAndNotBefore(t *testing.T) {
 
 func TestAReloadKeepsMismatchesUnlessSendProxyChanges(t *testing.T) {
 	h := startEdge(t, strings.Replace(oneListener, "back: {", "back: {send_proxy: v2, ", 1), Options{})
-	before := h.current.Load().upstreams["back"].mismatches
+	before := h.current.Load().upstreams["back"].proxyMismatches
 	if err := h.rewrite("over: 0s", "over: 1s"); err != nil {
 		t.Fatal(err)
 	}
-	if h.current.Load().upstreams["back"].mismatches != before {
+	if h.current.Load().upstreams["back"].proxyMismatches != before {
 		t.Error("what is known was forgotten")
 	}
 	if err := h.rewrite("send_proxy: v2", "send_proxy: v1"); err != nil {
 		t.Fatal(err)
 	}
-	if h.current.Load().upstreams["back"].mismatches == before {
+	if h.current.Load().upstreams["back"].proxyMismatches == before {
 		t.Error("what is known of another send_proxy was kept")
 	}
 }
