@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
-// allEdgesPath is not a parameter of /api/v1/connections, because an older server would ignore that, and respond for itself alone.
+// allEdgesPath is a separate path, because an older server would ignore a parameter of /api/v1/connections, and respond for itself alone.
 const allEdgesPath = "/api/v1/connections/all-edges"
 
 // DeviceSearch is the response of /api/v1/connections/all-edges.
@@ -19,12 +19,12 @@ type DeviceSearch = maintenance.DeviceSearch
 func (s *Server) findDevice(w http.ResponseWriter, r *http.Request) {
 	id, limit, err := parseDeviceSearch(r.URL.Query())
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	found := s.o.Source.FindDevice(r.Context(), id, maintenance.FindOptions{Host: s.o.Host, Protected: s.o.ProtectReads})
 	found.Connections = found.Connections[:min(len(found.Connections), limit)]
-	answer(w, http.StatusOK, found)
+	writeJSON(w, http.StatusOK, found)
 }
 
 func parseDeviceSearch(q url.Values) (clientID string, limit int, err error) {
@@ -44,6 +44,6 @@ func parseDeviceSearch(q url.Values) (clientID string, limit int, err error) {
 // too old to ask other edges.
 func (c *Client) FindDevice(ctx context.Context, clientID string, limit int) (DeviceSearch, error) {
 	slow := *c
-	slow.Timeout = max(c.Timeout, groupTimeout)
+	slow.Timeout = max(c.Timeout, slowTimeout)
 	return request[DeviceSearch](ctx, &slow, http.MethodGet, allEdgesPath+"?"+withLimit(url.Values{"client_id": {clientID}}, limit))
 }

@@ -13,47 +13,47 @@ import (
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
-// Block keeps a client or a group of clients out until a time. A list of them is the answer of /api/v1/blocked.
+// Block refuses a client or a group of clients until a time. /api/v1/blocked responds with a list of blocks.
 type Block = intent.Ban
 
-// Blocking is what a new block has done.
+// Blocking is the result of adding a block.
 type Blocking = maintenance.Banning
 
 func (s *Server) block(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
-	lasts, err := time.ParseDuration(q.Get("for"))
+	duration, err := time.ParseDuration(q.Get("for"))
 	if err != nil {
-		fail(w, http.StatusBadRequest, fmt.Sprintf("for=%q is not a duration: write for example for=1h", q.Get("for")))
+		writeError(w, http.StatusBadRequest, fmt.Sprintf("for=%q is not a duration: write for example for=1h", q.Get("for")))
 		return
 	}
 	local, err := parseFlag(q, "local")
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	result, err := s.o.Control.Block(q.Get("client_id"), lasts, local)
-	conclude(w, result, err)
+	result, err := s.o.Control.Block(q.Get("client_id"), duration, local)
+	writeResult(w, result, err)
 }
 
 func (s *Server) unblock(w http.ResponseWriter, r *http.Request) {
 	f, err := group.Parse(r.URL.Query())
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	switch err := s.o.Control.Unblock(f); {
 	case errors.Is(err, intent.ErrNotBanned):
-		fail(w, http.StatusNotFound, err.Error())
+		writeError(w, http.StatusNotFound, err.Error())
 	case err != nil:
-		fail(w, http.StatusConflict, err.Error())
+		writeError(w, http.StatusConflict, err.Error())
 	default:
-		answer(w, http.StatusOK, map[string]bool{"unblocked": true})
+		writeJSON(w, http.StatusOK, map[string]bool{"unblocked": true})
 	}
 }
 
-// Block closes the connections of an MQTT client, and keeps it out for a time.
-func (c *Client) Block(ctx context.Context, clientID string, lasts time.Duration, local bool) (Blocking, error) {
-	q := url.Values{"client_id": {clientID}, "for": {lasts.String()}}
+// Block closes the connections of an MQTT client, and refuses it for a time.
+func (c *Client) Block(ctx context.Context, clientID string, duration time.Duration, local bool) (Blocking, error) {
+	q := url.Values{"client_id": {clientID}, "for": {duration.String()}}
 	if local {
 		q.Set("local", "true")
 	}
@@ -62,15 +62,17 @@ func (c *Client) Block(ctx context.Context, clientID string, lasts time.Duration
 
 // Unblock ends the block that has this filter.
 func (c *Client) Unblock(ctx context.Context, f group.Filter) error {
-	path := kickPath // An older server says that it is too old, and not that there is no such block.
+	// Group filters use the newer path, so that an older server yields [ErrUnknownPath] instead of "no such block".
+	path := kickPath
 	if f == (group.Filter{ClientID: f.ClientID}) {
 		path = "/api/v1/blocked"
 	}
 	return c.call(ctx, http.MethodDelete, path+"?"+f.Query().Encode(), nil)
 }
 
-// Blocked requests the clients that are kept out.
+// Blocked requests the current blocks.
 func (c *Client) Blocked(ctx context.Context) ([]Block, error) {
 	list := []Block{}
-	return list, c.call(ctx, http.MethodGet, "/api/v1/blocked", &list)
+	err := c.call(ctx, http.MethodGet, "/api/v1/blocked", &list)
+	return list, err
 }

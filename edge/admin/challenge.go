@@ -9,8 +9,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-// Challenge is how endpoints have responded to a login with a wrong password. It has the endpoints of the target. Where one of those has
-// accepted the login, it also has the other primary endpoints of that upstream that are in service.
+// Challenge is the result of a test login with a wrong password, which reveals a node that runs without its authentication. It lists the
+// target's endpoints. If one of them has accepted the login, it also lists that upstream's other primary endpoints that are in service.
 type Challenge struct {
 	Endpoints []ChallengedEndpoint `json:"endpoints"`
 }
@@ -26,15 +26,15 @@ type ChallengedEndpoint struct {
 func (s *Server) challenge(w http.ResponseWriter, r *http.Request) {
 	result, err := s.o.Control.Challenge(r.Context(), targetOf(r))
 	if err != nil {
-		failTarget(w, err)
+		writeTargetError(w, err)
 		return
 	}
-	answer(w, http.StatusOK, result)
+	writeJSON(w, http.StatusOK, result)
 }
 
 // Challenge makes the edge log in at a target with a wrong password. The error is [ErrUnknownPath] for a server that is too old for that.
 func (c *Client) Challenge(ctx context.Context, t intent.Target) (Challenge, error) {
 	slow := *c // A login may wait for a hook server, first at the target and then at the other endpoints.
-	slow.Timeout = max(c.Timeout, groupTimeout)
+	slow.Timeout = max(c.Timeout, slowTimeout)
 	return request[Challenge](ctx, &slow, http.MethodPost, pathOf(t)+"/challenge")
 }

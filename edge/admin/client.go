@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	clientTimeout = 5 * time.Second
-	groupTimeout  = 30 * time.Second
-	reloadTimeout = time.Minute
-	maxAnswer     = 64 << 20
+	clientTimeout    = 5 * time.Second
+	slowTimeout      = 30 * time.Second
+	reloadTimeout    = time.Minute
+	maxResponseBytes = 64 << 20
 )
 
 // ErrUnknownPath means that the server does not have a path of the API, because it is older than the client.
@@ -47,17 +47,18 @@ func NewClient(addr string) *Client {
 // Addr returns the address to which the client connects.
 func (c *Client) Addr() string { return c.addr }
 
-// Status requests all that one screen shows.
+// Status requests everything that `mqedge status` shows.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	s, err := request[Status](ctx, c, http.MethodGet, "/api/v1/status")
-	s.classifyOlder()
+	s.fillMissingStates()
 	return s, err
 }
 
 // Members requests the members of the gossip cluster. There are none if gossip is not configured.
 func (c *Client) Members(ctx context.Context) ([]gossip.Member, error) {
 	members := []gossip.Member{}
-	return members, c.call(ctx, http.MethodGet, "/api/v1/members", &members)
+	err := c.call(ctx, http.MethodGet, "/api/v1/members", &members)
+	return members, err
 }
 
 // Kick closes the connections of an MQTT client and returns how many there were.
@@ -78,8 +79,8 @@ func (e *NotReadyError) Error() string {
 	return "not ready: " + e.Reason
 }
 
-// Health returns nil if the process takes connections, as /readyz answers. A process that drains or has no endpoint is unhealthy to
-// those who send traffic; the error is a [NotReadyError].
+// Health returns nil if /readyz says that the process accepts connections. A process that drains or has no endpoint yields a
+// [NotReadyError].
 func (c *Client) Health(ctx context.Context) error {
 	got, err := c.do(ctx, http.MethodGet, "/readyz")
 	if err != nil {
@@ -108,7 +109,7 @@ func (c *Client) Live(ctx context.Context) error {
 
 // Reload makes the process load its configuration again. After an error, which lists the mistakes, nothing has changed.
 func (c *Client) Reload(ctx context.Context) (Reload, error) {
-	slow := *c // it binds, reads certificates and resolves names
+	slow := *c // A reload binds sockets, reads certificates and resolves names.
 	slow.Timeout = reloadTimeout
 	return request[Reload](ctx, &slow, http.MethodPost, "/api/v1/reload")
 }
@@ -122,20 +123,20 @@ func request[T any](ctx context.Context, c *Client, method, path string) (none T
 	return result, nil
 }
 
-// call decodes the answer into out, unless that is nil. An answer other than 200 is an error.
+// call decodes the response into out, unless out is nil. A status other than 200 is an error.
 func (c *Client) call(ctx context.Context, method, path string, out any) error {
-	_, err := c.fetch(ctx, method, path, out)
+	_, err := c.callWithHeader(ctx, method, path, out)
 	return err
 }
 
-// fetch is call with the header of the answer.
-func (c *Client) fetch(ctx context.Context, method, path string, out any) (http.Header, error) {
+// callWithHeader is like call, but also returns the response's header.
+func (c *Client) callWithHeader(ctx context.Context, method, path string, out any) (http.Header, error) {
 	got, err := c.do(ctx, method, path)
 	if err != nil {
 		return nil, err
 	}
 	if got.status != http.StatusOK {
-		return nil, c.refusal(got, method, path)
+		return nil, c.responseError(got, method, path)
 	}
 	if out == nil {
 		return got.header, nil
@@ -146,19 +147,19 @@ func (c *Client) fetch(ctx context.Context, method, path string, out any) (http.
 	return got.header, nil
 }
 
-// refusal returns the error in an answer.
-func (c *Client) refusal(got response, method, path string) error {
-	var said struct {
+// responseError converts a response other than 200 to an error.
+func (c *Client) responseError(got response, method, path string) error {
+	var body struct {
 		Error    string   `json:"error"`
-		Problems []string `json:"problems"` // of a configuration, one a line
+		Problems []string `json:"problems"` // The mistakes in a configuration.
 	}
-	if json.Unmarshal(got.body, &said) != nil || said.Error == "" {
+	if json.Unmarshal(got.body, &body) != nil || body.Error == "" {
 		return c.unexpected(got.status, method, path)
 	}
-	if got.status == http.StatusNotFound && strings.HasPrefix(said.Error, unknownPath) {
+	if got.status == http.StatusNotFound && strings.HasPrefix(body.Error, unknownPath) {
 		return fmt.Errorf("the mqedge at %s responds, but %w", c.addr, ErrUnknownPath)
 	}
-	return errors.New(PrintableLines(append([]string{said.Error}, said.Problems...)...))
+	return errors.New(PrintableLines(append([]string{body.Error}, body.Problems...)...))
 }
 
 // PrintableLines makes lines safe for a terminal.
@@ -170,7 +171,6 @@ func PrintableLines(text ...string) string {
 	return strings.Join(lines, "\n")
 }
 
-// response is an answer of any status.
 type response struct {
 	status int
 	header http.Header
@@ -185,36 +185,36 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 	if c.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	// No proxy from the environment, and no connection left open behind a command that ends.
+	// This transport ignores HTTP_PROXY, and leaves no idle connection open.
 	client := http.Client{Timeout: c.Timeout, Transport: &http.Transport{DisableKeepAlives: true, DialContext: resolve.Dialer{Timeout: c.Timeout}.DialContext}}
-	answer, err := client.Do(r)
+	resp, err := client.Do(r)
 	if err != nil {
-		return response{}, c.noAnswer(err)
+		return response{}, c.transportError(err)
 	}
-	defer func() { _ = answer.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer+1))
+	defer func() { _ = resp.Body.Close() }()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
 	if err != nil {
-		return response{}, c.noAnswer(err)
+		return response{}, c.transportError(err)
 	}
-	if len(body) > maxAnswer {
-		return response{}, fmt.Errorf("the response of %s exceeds %d MiB: use a filter or a lower limit", c.addr, maxAnswer>>20)
+	if len(body) > maxResponseBytes {
+		return response{}, fmt.Errorf("the response of %s exceeds %d MiB: use a filter or a lower limit", c.addr, maxResponseBytes>>20)
 	}
-	return response{answer.StatusCode, answer.Header, body}, nil
+	return response{status: resp.StatusCode, header: resp.Header, body: body}, nil
 }
 
-func (c *Client) noAnswer(err error) error {
-	var number syscall.Errno
+func (c *Client) transportError(err error) error {
+	var errno syscall.Errno
 	var timeout net.Error
-	var outer *url.Error
+	var urlErr *url.Error
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
-	case errors.As(err, &number):
-		err = number
+	case errors.As(err, &errno):
+		err = errno
 	case errors.As(err, &timeout) && timeout.Timeout():
 		err = errors.New("timed out")
-	case errors.As(err, &outer):
-		err = outer.Err
+	case errors.As(err, &urlErr):
+		err = urlErr.Err
 	}
 	return &UnansweredError{fmt.Errorf("no answer from %s: %w: is mqedge running, and is this its admin.bind address?", c.addr, err)}
 }
@@ -226,7 +226,7 @@ func (c *Client) unexpected(status int, method, path string) error {
 	return fmt.Errorf("%s answered %d to %s %s: %w", c.addr, status, method, path, ErrOtherProgram)
 }
 
-// dialable replaces a host that is good for binding only.
+// dialable replaces an empty or wildcard host with loopback.
 func dialable(addr string) string {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {

@@ -113,10 +113,10 @@ func TestTheBindOfAServerIsAnAddressForAClient(t *testing.T) {
 func TestWhatAServerSaysIsWrongHasNoPowerOverTheTerminal(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/readyz" {
-			plain(w, http.StatusServiceUnavailable, "\x1b]0;owned\a\n")
+			writeText(w, http.StatusServiceUnavailable, "\x1b]0;owned\a\n")
 			return
 		}
-		answer(w, http.StatusUnprocessableEntity, map[string]any{"error": "no\x1b[2J", "problems": []string{"one\x1b[31m", "two\u009b1m"}})
+		writeJSON(w, http.StatusUnprocessableEntity, map[string]any{"error": "no\x1b[2J", "problems": []string{"one\x1b[31m", "two\u009b1m"}})
 	}))
 	defer s.Close()
 	c := NewClient(s.Listener.Addr().String())

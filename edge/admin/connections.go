@@ -19,20 +19,20 @@ import (
 const (
 	maxConnections = 1_000_000
 
-	// totalHeader has the number of connections that match. moreHeader is set if the list is incomplete.
+	// totalHeader carries the number of connections that match. moreHeader is set if the list is incomplete.
 	totalHeader = "X-Total-Count"
 	moreHeader  = "X-More"
-	// unidentifiedHeader has ConnectionList.Unidentified.
+	// unidentifiedHeader carries ConnectionList.Unidentified.
 	unidentifiedHeader = "X-Unidentified-Count"
 	// sortHeader confirms the parameter sort, which older servers ignore.
 	sortHeader = "X-Sort"
-	// otherEdgesHeader has ConnectionList.OtherEdges.
+	// otherEdgesHeader carries ConnectionList.OtherEdges.
 	otherEdgesHeader = "X-Other-Edges"
 )
 
-// ConnectionList has some of the connections that match.
+// ConnectionList has the connections that match a filter, up to a limit.
 type ConnectionList struct {
-	Total       int                `json:"total"` // that match
+	Total       int                `json:"total"` // All matches, regardless of the limit.
 	Connections []proxy.Connection `json:"connections"`
 	Sort        Sort               `json:"sort,omitempty"`
 
@@ -43,30 +43,30 @@ type ConnectionList struct {
 	// History is added by the command if a client id is its only filter.
 	History *device.Report `json:"history,omitempty"`
 
-	// OtherEdges is the number of other edges that [Client.FindDevice] concerns. It is 0 if the server is too old for that search.
+	// OtherEdges is the number of other edges that [Client.FindDevice] would search. It is 0 if the server is too old for that search.
 	OtherEdges int `json:"-"`
 }
 
 func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
 	filter, limit, err := parseConnections(r.URL.Query())
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	by := Sort(r.URL.Query().Get("sort"))
 	if err := by.Check(limit); err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	total, some := s.findConnections(filter, by, limit)
+	total, conns := s.findConnections(filter, by, limit)
 	if total == 0 {
-		if missing := s.unknown(filter); missing != "" {
-			fail(w, http.StatusNotFound, missing)
+		if missing := s.unknownNameMessage(filter); missing != "" {
+			writeError(w, http.StatusNotFound, missing)
 			return
 		}
 	}
 	w.Header().Set(totalHeader, strconv.Itoa(total))
-	w.Header().Set(filtersHeader, applied(filter.Query()))
+	w.Header().Set(filtersHeader, filterNames(filter.Query()))
 	w.Header().Set(otherEdgesHeader, strconv.Itoa(s.o.Source.OtherEdges()))
 	if filter.NeedsConnect() {
 		n, _ := s.o.Source.Connections(filter.Undecided(), 0)
@@ -78,7 +78,7 @@ func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
 	if total > limit {
 		w.Header().Set(moreHeader, "true")
 	}
-	stream(w, some)
+	streamConnections(w, conns)
 }
 
 func parseConnections(q url.Values) (f group.Filter, limit int, err error) {
@@ -92,9 +92,9 @@ func parseConnections(q url.Values) (f group.Filter, limit int, err error) {
 	return f, limit, err
 }
 
-// unknown describes which name of a filter is not in the configuration, or returns "". It is called only if nothing was found, because
-// a listener or upstream that a reload removed may still have connections.
-func (s *Server) unknown(f group.Filter) string {
+// unknownNameMessage returns an error text if the filter's listener or upstream is not in the configuration, or else "". Use the text only
+// if nothing was found, because a listener or upstream that a reload removed may still have connections.
+func (s *Server) unknownNameMessage(f group.Filter) string {
 	var listeners, upstreams []string
 	for _, l := range s.o.Source.Listeners() {
 		listeners = append(listeners, l.Name)
@@ -104,23 +104,23 @@ func (s *Server) unknown(f group.Filter) string {
 	}
 	switch {
 	case f.Listener != "" && !slices.Contains(listeners, f.Listener):
-		return fmt.Sprintf("there is no listener %.80q: there are %s", f.Listener, known(listeners))
+		return fmt.Sprintf("there is no listener %.80q: there are %s", f.Listener, joinOrNone(listeners))
 	case f.Upstream != "" && !slices.Contains(upstreams, f.Upstream):
-		return fmt.Sprintf("there is no upstream %.80q: there are %s", f.Upstream, known(upstreams))
+		return fmt.Sprintf("there is no upstream %.80q: there are %s", f.Upstream, joinOrNone(upstreams))
 	}
 	return ""
 }
 
-// stream writes a list as JSON one by one: there may be a million connections.
-func stream(w http.ResponseWriter, some iter.Seq[proxy.Connection]) {
+// streamConnections writes a JSON array element by element, because there may be a million connections.
+func streamConnections(w http.ResponseWriter, conns iter.Seq[proxy.Connection]) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	out := bufio.NewWriterSize(w, 32<<10)
 	separator := "["
-	for c := range some {
+	for c := range conns {
 		body, err := json.Marshal(c)
 		if err != nil {
-			panic(http.ErrAbortHandler) // the answer has begun and can only be cut off
+			panic(http.ErrAbortHandler) // The response has begun, and can only be cut off.
 		}
 		_, _ = out.WriteString(separator)
 		if _, err := out.Write(body); err != nil {
@@ -138,26 +138,26 @@ func stream(w http.ResponseWriter, some iter.Seq[proxy.Connection]) {
 func (s *Server) kick(w http.ResponseWriter, r *http.Request) {
 	id := r.URL.Query().Get("client_id")
 	if id == "" {
-		fail(w, http.StatusBadRequest, "the parameter client_id is missing: add ?client_id=X for the client to disconnect")
+		writeError(w, http.StatusBadRequest, "the parameter client_id is missing: add ?client_id=X for the client to disconnect")
 		return
 	}
-	answer(w, http.StatusOK, map[string]int{"kicked": s.o.Control.Kick(id)})
+	writeJSON(w, http.StatusOK, map[string]int{"kicked": s.o.Control.Kick(id)})
 }
 
 // Connections requests up to limit live connections; 0 leaves the limit to the server. If the server is too old to know a filter, the
 // client applies it.
 func (c *Client) Connections(ctx context.Context, f group.Filter, limit int) (ConnectionList, error) {
-	list, filtered, err := c.connections(ctx, f.Query(), limit)
+	list, filtered, err := c.requestConnections(ctx, f.Query(), limit)
 	if err != nil || filtered {
 		return list, err
 	}
-	return c.filterHere(ctx, f, limit, list)
+	return c.filterClientSide(ctx, f, limit, list)
 }
 
-// connections sends one request, and reports whether the server confirms that it has applied the whole filter.
-func (c *Client) connections(ctx context.Context, q url.Values, limit int) (list ConnectionList, filtered bool, err error) {
-	wanted := applied(q)
-	header, err := c.fetch(ctx, http.MethodGet, "/api/v1/connections?"+withLimit(q, limit), &list.Connections)
+// requestConnections sends one request, and reports whether the server confirms that it has applied the whole filter.
+func (c *Client) requestConnections(ctx context.Context, q url.Values, limit int) (list ConnectionList, filtered bool, err error) {
+	wanted := filterNames(q)
+	header, err := c.callWithHeader(ctx, http.MethodGet, "/api/v1/connections?"+withLimit(q, limit), &list.Connections)
 	if err != nil {
 		return ConnectionList{}, false, err
 	}

@@ -9,14 +9,14 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// ui are the files of the dashboard, as the browser gets them.
+// ui holds the dashboard's files, which are served unchanged.
 //
 //go:embed ui
 var ui embed.FS
 
-// policy lets the page load its own files and send requests to its own address. Inline scripts, markup made of text and frames are
-// not allowed.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+// contentSecurityPolicy lets the page load its own files and send requests to its own address. It forbids inline scripts and frames, and
+// uses Trusted Types to forbid assigning strings to innerHTML.
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
 var contentTypes = map[string]string{
@@ -26,7 +26,8 @@ var contentTypes = map[string]string{
 	".svg":  "image/svg+xml",
 }
 
-// uiFile serves one of the dashboard's files. They are small and change with the program, so browsers do not cache them.
+// uiFile serves the named dashboard file. An empty name is taken from the URL. The files are small and change with the program, so
+// browsers do not cache them.
 func uiFile(name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		file := name
@@ -35,12 +36,12 @@ func uiFile(name string) http.HandlerFunc {
 		}
 		body, err := ui.ReadFile("ui/" + file)
 		if err != nil {
-			fail(w, http.StatusNotFound, "the dashboard has no such file")
+			writeError(w, http.StatusNotFound, "the dashboard has no such file")
 			return
 		}
 		h := w.Header()
 		h.Set("Content-Type", contentTypes[path.Ext(file)])
-		h.Set("Content-Security-Policy", policy)
+		h.Set("Content-Security-Policy", contentSecurityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("X-Frame-Options", "DENY")
 		h.Set("Referrer-Policy", "no-referrer")
@@ -51,41 +52,43 @@ func uiFile(name string) http.HandlerFunc {
 	}
 }
 
-// Access is the answer of /api/v1/access: whether a client may change things.
+// Access is the response of /api/v1/access. It says whether the caller may make changes, such as a drain.
 type Access struct {
-	Changes string `json:"changes"` // open: all who reach the address; token: all who send it; refused: nobody
-	Allowed bool   `json:"allowed"` // by what was sent with this request
-	Reason  string `json:"reason"`  // why not
+	Changes string `json:"changes"` // Who may: "open" (everybody), "token" (its holders) or "refused" (nobody).
+	Allowed bool   `json:"allowed"` // A change with this request's headers would be allowed.
+	Reason  string `json:"reason"`  // Why Allowed is false.
 
 	ReadToken bool `json:"read_token,omitempty"` // The request has the token that can only read.
 }
 
-// access applies the rules for changing calls, and changes nothing.
+// access serves an [Access]. It authorizes the request as if it were a change.
 func (s *Server) access(g *guard) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		a := Access{Changes: g.changes(), Allowed: true}
-		switch no, err := g.change(r); {
+		a := Access{Changes: g.changePolicy(), Allowed: true}
+		switch denied, err := g.authorizeChange(r); {
 		case err != nil:
 			s.o.Logger.Error("admin: a changing call cannot be authorized", "error", err)
 			a.Allowed, a.Reason = false, tokenFailure(err).text
-		case no != nil:
-			a.Allowed, a.Reason = false, no.text
+		case denied != nil:
+			a.Allowed, a.Reason = false, denied.text
 			sent, _ := g.tokens.identify(r) // With an error, it is not the read token.
 			a.ReadToken = sent == readToken
 		}
-		answer(w, http.StatusOK, a)
+		writeJSON(w, http.StatusOK, a)
 	}
 }
 
-// status answers with all that one screen shows.
+// status serves the [Status], which the dashboard and `mqedge status` show.
 func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
 	src := s.o.Source
 	st := StatusOf(src)
-	st.Version, st.Host, st.Problems, st.Attention = s.o.Version, s.o.Host, src.Failures(), slicesx.OrEmpty(src.Problems())
-	answer(w, http.StatusOK, st)
+	st.Version, st.Host = s.o.Version, s.o.Host
+	st.Problems = src.Failures() // Only component failures, as text. The full list is Attention.
+	st.Attention = slicesx.OrEmpty(src.Problems())
+	writeJSON(w, http.StatusOK, st)
 }
 
-// StatusOf returns the status without the version, the host and the problems, which follow from it.
+// StatusOf returns the status without Version, Host, Problems and Attention. Package problems derives Attention from this result.
 func StatusOf(src Source) Status {
 	st := Status{
 		Time: time.Now(), Limits: src.Limits(), Listeners: slicesx.OrEmpty(src.Listeners()), Upstreams: slicesx.OrEmpty(src.Upstreams()),

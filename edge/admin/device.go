@@ -12,10 +12,10 @@ import (
 func (s *Server) deviceHistory(w http.ResponseWriter, r *http.Request) {
 	id := r.URL.Query().Get("client_id")
 	if id == "" {
-		fail(w, http.StatusBadRequest, "the parameter client_id is missing: add ?client_id=X for the device whose history you want")
+		writeError(w, http.StatusBadRequest, "the parameter client_id is missing: add ?client_id=X for the device whose history you want")
 		return
 	}
-	answer(w, http.StatusOK, s.o.Source.DeviceHistory(id))
+	writeJSON(w, http.StatusOK, s.o.Source.DeviceHistory(id))
 }
 
 // DeviceHistory requests the recent history of a client id. It returns nil if the server is too old to keep one.

@@ -14,91 +14,95 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// Change is the response to a drain, to its preview, and to its end. It has Host, or Node, or Upstream and Endpoint. A request for an endpoint that
-// means a node has all of the last three.
+// Change is the response to a drain, to its preview, and to enable, which ends a drain.
+//
+// It has Host, or Node, or Upstream and Endpoint. If the requested endpoint resolves to a whole node, Node, Upstream and Endpoint are set.
 type Change struct {
-	intent.Target      // With the address of an endpoint, even if the request had its name.
-	Draining      bool `json:"draining"` // It is false in a preview.
+	intent.Target      // Its Endpoint is an address, even if the request used the endpoint's name.
+	Draining      bool `json:"draining"` // False for a preview and for enable.
 	maintenance.Change
 }
 
 func (s *Server) drain(w http.ResponseWriter, r *http.Request) {
-	changeTarget(w, r, true, s.o.Control.Drain)
+	serveTargetCommand(w, r, true, s.o.Control.Drain)
 }
 
 func (s *Server) previewDrain(w http.ResponseWriter, r *http.Request) {
-	changeTarget(w, r, false, func(t intent.Target, how Drain) (maintenance.Change, error) {
+	serveTargetCommand(w, r, false, func(t intent.Target, how Drain) (maintenance.Change, error) {
 		return s.o.Control.PreviewDrain(t, how.Local)
 	})
 }
 
 func (s *Server) forecastDrain(w http.ResponseWriter, r *http.Request) {
-	describeTarget(w, r, s.o.Control.ForecastDrain)
+	serveTargetReport(w, r, s.o.Control.ForecastDrain)
 }
 
-// describeTarget responds with what the edges report about the target that the request names.
-func describeTarget[T any](w http.ResponseWriter, r *http.Request, report func(ctx context.Context, t intent.Target, local bool) (T, error)) {
+// serveTargetReport responds with what the edges report about the target that the request names.
+func serveTargetReport[T any](
+	w http.ResponseWriter, r *http.Request, report func(ctx context.Context, t intent.Target, local bool) (T, error),
+) {
 	local, err := parseFlag(r.URL.Query(), "local")
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	result, err := report(r.Context(), targetOf(r), local)
 	if err != nil {
-		failTarget(w, err)
+		writeTargetError(w, err)
 		return
 	}
-	answer(w, http.StatusOK, result)
+	writeJSON(w, http.StatusOK, result)
 }
 
 func (s *Server) enable(w http.ResponseWriter, r *http.Request) {
-	changeTarget(w, r, false, func(t intent.Target, how Drain) (maintenance.Change, error) {
+	serveTargetCommand(w, r, false, func(t intent.Target, how Drain) (maintenance.Change, error) {
 		return s.o.Control.Enable(t, how.Local)
 	})
 }
 
-// changeTarget runs a command for the target that the request names.
-func changeTarget(w http.ResponseWriter, r *http.Request, draining bool, do func(intent.Target, Drain) (maintenance.Change, error)) {
+// serveTargetCommand runs a command for the target that the request names. draining becomes [Change].Draining in the response.
+func serveTargetCommand(w http.ResponseWriter, r *http.Request, draining bool, do func(intent.Target, Drain) (maintenance.Change, error)) {
 	how, err := parseDrain(r.URL.Query())
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	t := targetOf(r)
 	change, err := do(t, how)
 	if err != nil {
-		failTarget(w, err)
+		writeTargetError(w, err)
 		return
 	}
-	if t.Node = change.OfNode; t.Endpoint != "" && len(change.Endpoints) > 0 {
-		// A renamed upstream can have the endpoint under both names. The one of the request takes precedence.
+	t.Node = change.OfNode
+	if t.Endpoint != "" && len(change.Endpoints) > 0 {
+		// After an upstream is renamed, the endpoint can be listed under both names. Prefer the upstream that the request names.
 		at := max(slices.IndexFunc(change.Endpoints, func(e maintenance.Endpoint) bool { return e.Upstream == t.Upstream }), 0)
 		t.Upstream, t.Endpoint = change.Endpoints[at].Upstream, change.Endpoints[at].Endpoint
 	}
 	change.Endpoints = slicesx.OrEmpty(change.Endpoints)
-	answer(w, http.StatusOK, Change{t, draining, change})
+	writeJSON(w, http.StatusOK, Change{Target: t, Draining: draining, Change: change})
 }
 
 func targetOf(r *http.Request) intent.Target {
 	return intent.Target{Host: r.PathValue("host"), Node: r.PathValue("node"), Upstream: r.PathValue("upstream"), Endpoint: r.PathValue("endpoint")}
 }
 
-// failTarget responds with the error of a command for a target.
-func failTarget(w http.ResponseWriter, err error) {
+// writeTargetError responds with 404 if the target does not exist, and otherwise with 409.
+func writeTargetError(w http.ResponseWriter, err error) {
 	status := http.StatusConflict
 	if _, missing := errors.AsType[intent.NotFoundError](err); missing {
 		status = http.StatusNotFound
 	}
-	fail(w, status, err.Error())
+	writeError(w, status, err.Error())
 }
 
 func (s *Server) drainProgress(w http.ResponseWriter, r *http.Request) {
 	p, err := s.o.Control.DrainProgress(r.PathValue("command"))
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	answer(w, http.StatusOK, p)
+	writeJSON(w, http.StatusOK, p)
 }
 
 // parseDrain reads the parameters over, keep, force and local.
@@ -125,23 +129,26 @@ func parseDrain(q url.Values) (how Drain, err error) {
 
 // Drain stops new connections to an endpoint, a node or a host, and begins to evict its clients.
 func (c *Client) Drain(ctx context.Context, t intent.Target, how Drain) (Change, error) {
-	return c.change(ctx, http.MethodPost, t, "/drain"+drainQuery(how))
+	return c.requestChange(ctx, http.MethodPost, t, "/drain"+drainQuery(how))
 }
 
-// PreviewDrain returns what Drain would change. It has its own path, because an older server would ignore a parameter and drain the target. The error
-// is [ErrUnknownPath] for such a server.
+// PreviewDrain returns which endpoints Drain would affect. local limits the command to this edge.
+//
+// The preview has its own path, because an older server would ignore a parameter and drain the target. The error is [ErrUnknownPath] for
+// such a server.
 func (c *Client) PreviewDrain(ctx context.Context, t intent.Target, local bool) (Change, error) {
-	return c.change(ctx, http.MethodGet, t, "/drain/preview"+drainQuery(Drain{Local: local}))
+	return c.requestChange(ctx, http.MethodGet, t, "/drain/preview"+drainQuery(Drain{Local: local}))
 }
 
-// ForecastDrain returns how the clients would leave in a drain. The error is [ErrUnknownPath] for a server that is too old to tell.
+// ForecastDrain returns how many clients a drain would move live (without disconnecting them), and how many would reconnect.
+// The error is [ErrUnknownPath] for a server that is too old to tell.
 func (c *Client) ForecastDrain(ctx context.Context, t intent.Target, local bool) (maintenance.Forecast, error) {
 	return request[maintenance.Forecast](ctx, c, http.MethodGet, pathOf(t)+"/drain/forecast"+drainQuery(Drain{Local: local}))
 }
 
 // Enable puts an endpoint, a node or a host back into use.
 func (c *Client) Enable(ctx context.Context, t intent.Target, local bool) (Change, error) {
-	return c.change(ctx, http.MethodPost, t, "/enable"+drainQuery(Drain{Local: local}))
+	return c.requestChange(ctx, http.MethodPost, t, "/enable"+drainQuery(Drain{Local: local}))
 }
 
 func pathOf(t intent.Target) string {
@@ -157,7 +164,7 @@ func pathOf(t intent.Target) string {
 	return "/api/v1" + path
 }
 
-func (c *Client) change(ctx context.Context, method string, t intent.Target, action string) (result Change, err error) {
+func (c *Client) requestChange(ctx context.Context, method string, t intent.Target, action string) (result Change, err error) {
 	err = c.call(ctx, method, pathOf(t)+action, &result)
 	switch {
 	case errors.Is(err, ErrUnknownPath) && t.Endpoint != "" && t.Upstream == "":
@@ -168,7 +175,7 @@ func (c *Client) change(ctx context.Context, method string, t intent.Target, act
 	return result, err
 }
 
-// Drains requests what is drained by hand.
+// Drains requests the manual drains.
 func (c *Client) Drains(ctx context.Context) (Drains, error) {
 	return request[Drains](ctx, c, http.MethodGet, "/api/v1/drains")
 }
@@ -180,14 +187,16 @@ type DrainWatch struct {
 }
 
 // Watch returns a watch for the result of [Client.Drain].
-func (c *Client) Watch(drain Change) *DrainWatch { return &DrainWatch{c, drain} }
+func (c *Client) Watch(drain Change) *DrainWatch { return &DrainWatch{client: c, drain: drain} }
 
-// Progress returns how far all edges are. If the server is too old to report, all edges have the state [maintenance.TooOld]. That lasts even if it is
-// upgraded again, because nobody has counted the clients that it has evicted in the meantime.
+// Progress returns each edge's progress with the drain.
+//
+// If the server is too old to report progress, for example after a rollback, all edges get the state [maintenance.TooOld]. The watch keeps
+// that state even after the server is upgraded, because the old version has not counted the clients that it has evicted.
 func (w *DrainWatch) Progress(ctx context.Context) (p maintenance.Progress, err error) {
 	if w.drain.Command != "" {
 		if err := w.client.call(ctx, http.MethodGet, "/api/v1/drains/"+url.PathEscape(w.drain.Command), &p); !errors.Is(err, ErrUnknownPath) {
-			w.awaitStranded(p.Edges)
+			w.countStrandedAsAway(p.Edges)
 			return p, err
 		}
 		w.drain.Command = ""
@@ -196,12 +205,15 @@ func (w *DrainWatch) Progress(ctx context.Context) (p maintenance.Progress, err 
 	if err != nil {
 		return p, err
 	}
-	return progressOf(d, w.drain.Endpoints), nil
+	return progressFromConnections(d, w.drain.Endpoints), nil
 }
 
-// awaitStranded counts stranded clients as away, unless the operator was warned that this drain leaves no endpoint. Otherwise a later drain of the last
-// endpoint would make this one succeed while the sessions are still on the node.
-func (w *DrainWatch) awaitStranded(edges []maintenance.EdgeProgress) {
+// countStrandedAsAway keeps a drain waiting for evicted clients that have nowhere to go.
+//
+// A drain waits for "away" clients, which have not resumed their persistent session elsewhere yet. It does not wait for "stranded" clients,
+// whose upstream has no endpoint left. That is right only if the operator was warned that this drain empties an upstream. Otherwise a later
+// drain of the last endpoint would strand the clients, and make this drain succeed while their sessions are still on the node.
+func (w *DrainWatch) countStrandedAsAway(edges []maintenance.EdgeProgress) {
 	if len(w.drain.Emptied) > 0 {
 		return
 	}
@@ -210,8 +222,8 @@ func (w *DrainWatch) awaitStranded(edges []maintenance.EdgeProgress) {
 	}
 }
 
-// progressOf derives the progress of a drain from the connections of its endpoints, which is all that an older server knows.
-func progressOf(d Drains, endpoints []maintenance.Endpoint) maintenance.Progress {
+// progressFromConnections derives the progress of a drain from the connections of its endpoints, which is all that an older server knows.
+func progressFromConnections(d Drains, endpoints []maintenance.Endpoint) maintenance.Progress {
 	p := maintenance.Progress{Alone: len(d.Edges) == 0}
 	hosts := d.Edges
 	if p.Alone {
@@ -237,7 +249,7 @@ func progressOf(d Drains, endpoints []maintenance.Endpoint) maintenance.Progress
 	return p
 }
 
-// drainQuery returns the parameters of a request, with the question mark.
+// drainQuery returns the query string for d, with its question mark, or "".
 func drainQuery(d Drain) string {
 	q := url.Values{}
 	if d.Over != nil {

@@ -120,7 +120,7 @@ func olderServer(t *testing.T) *Client {
 			{"upstream":"emqx","endpoint":"b:1883","connections":2,"elsewhere":[{"edge":"edge-2","connections":3}]}]}`)
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		fail(w, http.StatusNotFound, "there is nothing at "+r.URL.Path+": GET /api/v1/ lists what there is")
+		writeError(w, http.StatusNotFound, "there is nothing at "+r.URL.Path+": GET /api/v1/ lists what there is")
 	})
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)

@@ -11,11 +11,11 @@ import (
 
 func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	if since, ok := parseSince(w, r); ok {
-		answer(w, http.StatusOK, s.o.Source.Events(since))
+		writeJSON(w, http.StatusOK, s.o.Source.Events(since))
 	}
 }
 
-// parseSince reads the parameter since, or answers what is wrong with it.
+// parseSince reads the parameter since, or responds with an error.
 func parseSince(w http.ResponseWriter, r *http.Request) (since uint64, ok bool) {
 	text := r.URL.Query().Get("since")
 	if text == "" {
@@ -23,14 +23,14 @@ func parseSince(w http.ResponseWriter, r *http.Request) (since uint64, ok bool) 
 	}
 	since, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		fail(w, http.StatusBadRequest, "since must be a number: use the last id or sample number of the previous response, or omit it")
+		writeError(w, http.StatusBadRequest, "since must be a number: use the last id or sample number of the previous response, or omit it")
 		return 0, false
 	}
 	return since, true
 }
 
-// Events requests those after an id. 0 requests all that are kept, and so does an id from the future, which an earlier process
-// may have given.
+// Events requests the events after the id since. 0 requests all stored events. So does an id above the server's latest, which may come
+// from before a restart.
 func (c *Client) Events(ctx context.Context, since uint64) (journal.EventList, error) {
 	return request[journal.EventList](ctx, c, http.MethodGet, "/api/v1/events?since="+strconv.FormatUint(since, 10))
 }
@@ -54,13 +54,15 @@ type eventKey struct {
 // maxFollowed bounds the memory of a follower. It is well above the number of events that a process keeps.
 const maxFollowed = 5000
 
-func keyOf(e journal.Event) eventKey { return eventKey{e.FirstID, e.FirstTime.UnixNano()} }
+func keyOf(e journal.Event) eventKey {
+	return eventKey{firstID: e.FirstID, firstTime: e.FirstTime.UnixNano()}
+}
 
 // FollowEvents returns a follower that begins with all events that are kept.
 func (c *Client) FollowEvents() *EventFollower { return &EventFollower{client: c} }
 
-// Next returns the events that have occurred since the previous call. Forgotten is zero unless some of those may be missing. After an error
-// the next call continues at the same place.
+// Next returns the events that have occurred since the previous call. The list's Forgotten, the number of events that the server has
+// dropped, is zero unless new events may be among them. After an error the next call continues at the same place.
 func (f *EventFollower) Next(ctx context.Context) (journal.EventList, error) {
 	if f.latest.ID > 0 && len(f.counts) < maxFollowed {
 		list, err := f.client.Events(ctx, f.latest.ID-1)
@@ -69,7 +71,7 @@ func (f *EventFollower) Next(ctx context.Context) (journal.EventList, error) {
 		}
 		if slices.ContainsFunc(list.Events, func(e journal.Event) bool { return keyOf(e) == keyOf(f.latest) }) {
 			list.Forgotten = 0
-			return f.unseen(list, f.counts), nil
+			return f.filterUnseen(list, f.counts), nil
 		}
 	}
 	list, err := f.client.Events(ctx, 0)
@@ -81,11 +83,11 @@ func (f *EventFollower) Next(ctx context.Context) (journal.EventList, error) {
 	if len(list.Events) > 0 && known[keyOf(list.Events[0])] == list.Events[0].Count {
 		list.Forgotten = 0 // The oldest event is known, so nothing after it was dropped.
 	}
-	return f.unseen(list, known), nil
+	return f.filterUnseen(list, known), nil
 }
 
-// unseen removes the known events from a list, and remembers all of them.
-func (f *EventFollower) unseen(list journal.EventList, known map[eventKey]uint64) journal.EventList {
+// filterUnseen removes the known events from a list, and remembers every listed event for the next call.
+func (f *EventFollower) filterUnseen(list journal.EventList, known map[eventKey]uint64) journal.EventList {
 	all := list.Events
 	list.Events = nil
 	for _, e := range all {
@@ -99,15 +101,15 @@ func (f *EventFollower) unseen(list journal.EventList, known map[eventKey]uint64
 
 func (s *Server) history(w http.ResponseWriter, r *http.Request) {
 	if since, ok := parseSince(w, r); ok {
-		answer(w, http.StatusOK, s.o.Source.History(since))
+		writeJSON(w, http.StatusOK, s.o.Source.History(since))
 	}
 }
 
 func (s *Server) day(w http.ResponseWriter, _ *http.Request) {
-	answer(w, http.StatusOK, s.o.Source.Day())
+	writeJSON(w, http.StatusOK, s.o.Source.Day())
 }
 
-// History requests the samples after one; 0 requests all that are kept.
+// History requests the samples after the number since. 0 requests all stored samples.
 func (c *Client) History(ctx context.Context, since uint64) (journal.History, error) {
 	return request[journal.History](ctx, c, http.MethodGet, "/api/v1/history?since="+strconv.FormatUint(since, 10))
 }

@@ -10,11 +10,11 @@ import (
 )
 
 func (s *Server) fitness(w http.ResponseWriter, r *http.Request) {
-	describeTarget(w, r, s.o.Control.Fitness)
+	serveTargetReport(w, r, s.o.Control.Fitness)
 }
 
-// Fitness requests what the checks of all edges say about a target and the other endpoints. The error is [ErrUnknownPath] for a server
-// that is too old to tell.
+// Fitness requests the results of all edges' checks for a target (an endpoint, node or host) and the other endpoints. The error is
+// [ErrUnknownPath] for a server that is too old to tell.
 func (c *Client) Fitness(ctx context.Context, t intent.Target, local bool) (maintenance.Fitness, error) {
 	f, err := request[maintenance.Fitness](ctx, c, http.MethodGet, pathOf(t)+"/fitness"+drainQuery(Drain{Local: local}))
 	if err == nil && len(f.Edges) == 0 { // Every mqedge reports at least on itself.
@@ -23,18 +23,20 @@ func (c *Client) Fitness(ctx context.Context, t intent.Target, local bool) (main
 	return f, err
 }
 
-// Fault says why an endpoint should not be relied on, or returns "". If a command has drained the endpoint, it looks behind that drain.
-// It needs the result of [Endpoint.Decide] in the same process.
+// Fault says why an endpoint should not be relied on, or returns "". If drainedByCommand is set, the drain itself is not a fault.
+//
+// Call it after [Endpoint.Decide], and not on an endpoint decoded from the API, because the JSON lacks Contact.
 func (e *Endpoint) Fault(drainedByCommand bool) string {
-	p := e.Provider
-	// Only a call restores a hook server that was ejected for failing calls, and a drained one gets none.
-	awaitsCall := p != nil && e.Ejected && drainedByCommand
+	p := e.Provider // Nil unless the endpoint is a gRPC server, such as a hook server.
+	// A hook server that was ejected (marked down) for failing calls is restored only by a call. While drained, it gets no calls and cannot
+	// recover, so being down is not a fault.
+	cannotRecover := p != nil && e.Ejected && drainedByCommand
 	switch {
 	case p != nil && !p.Connected:
 		return cmp.Or(p.ConnectError, "it is not connected")
 	case p != nil && !p.Loaded:
 		return cmp.Or(p.Reason, "it has not answered OnProviderLoaded of every node")
-	case e.Health == Down && !awaitsCall:
+	case e.Health == Down && !cannotRecover:
 		return cmp.Or(e.Cause, e.Reason, string(Down))
 	case e.Excluded, e.IsDrained() && !drainedByCommand:
 		return cmp.Or(e.Reason, string(e.State))

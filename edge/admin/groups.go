@@ -9,22 +9,22 @@ import (
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
-// Counts have their own paths, because an older server would ignore a new parameter.
+// errListBy rejects ?by= on a list. Counts have their own paths, because an older server would ignore a new parameter.
 var errListBy = errors.New("this list has no parameter by: add /groups to the path to count clients")
 
 // Groups is the response of /api/v1/connections/groups and /api/v1/refused/groups.
 type Groups struct {
 	group.Counts
-	// Unidentified is as in [ConnectionList].
+	// Unidentified counts the clients that might match too, but whose CONNECT packet was not read.
 	Unidentified *int `json:"unidentified,omitempty"`
-	// TCPListeners is as in [RefusedList]. Groups of connections have none.
+	// TCPListeners names the listeners with protocol tcp, where a broker's refusals go uncounted. Only /refused/groups sets it.
 	TCPListeners []string `json:"tcp_listeners,omitempty"`
 }
 
 func (s *Server) connectionGroups(w http.ResponseWriter, r *http.Request) {
 	query, by, err := parseGroups(r.URL.Query(), false)
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	result := Groups{Counts: group.Count(func(yield func(*group.Client) bool) {
@@ -34,21 +34,21 @@ func (s *Server) connectionGroups(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}, by, query.Limit)}
-	if missing := s.unknown(query.Filter); result.Total == 0 && missing != "" {
-		fail(w, http.StatusNotFound, missing)
+	if missing := s.unknownNameMessage(query.Filter); result.Total == 0 && missing != "" {
+		writeError(w, http.StatusNotFound, missing)
 		return
 	}
 	if query.NeedsConnect() {
 		n, _ := s.o.Source.Connections(query.Undecided(), 0)
 		result.Unidentified = &n
 	}
-	answer(w, http.StatusOK, result)
+	writeJSON(w, http.StatusOK, result)
 }
 
 func (s *Server) refusedGroups(w http.ResponseWriter, r *http.Request) {
 	query, by, err := parseGroups(r.URL.Query(), true)
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	entries := s.findRefused(query)
@@ -64,10 +64,10 @@ func (s *Server) refusedGroups(w http.ResponseWriter, r *http.Request) {
 		query.Filter = query.Undecided()
 		result.Unidentified = new(len(s.findRefused(query)))
 	}
-	answer(w, http.StatusOK, result)
+	writeJSON(w, http.StatusOK, result)
 }
 
-// parseGroups reads the parameters of a count. Those for open connections are a part of those for refused clients.
+// parseGroups reads the parameters of a count. It returns a RefusedQuery for open connections too, whose parameters are a subset.
 func parseGroups(q url.Values, refused bool) (query RefusedQuery, by group.By, err error) {
 	others := []string{"by", "limit"}
 	if refused {
@@ -95,12 +95,12 @@ func (c *Client) RefusedGroups(ctx context.Context, query RefusedQuery, by group
 
 func (c *Client) groups(ctx context.Context, list string, q url.Values, by group.By, limit int) (Groups, error) {
 	q.Set("by", string(by))
-	return request[Groups](ctx, c.patient(), http.MethodGet, "/api/v1/"+list+"/groups?"+withLimit(q, limit))
+	return request[Groups](ctx, c.withSlowTimeout(), http.MethodGet, "/api/v1/"+list+"/groups?"+withLimit(q, limit))
 }
 
-// patient returns a client for requests that visit every connection more than once, or wait for other edges.
-func (c *Client) patient() *Client {
+// withSlowTimeout returns a client for requests that visit every connection more than once, or wait for other edges.
+func (c *Client) withSlowTimeout() *Client {
 	slow := *c
-	slow.Timeout = max(c.Timeout, groupTimeout)
+	slow.Timeout = max(c.Timeout, slowTimeout)
 	return &slow
 }

@@ -13,13 +13,13 @@ import (
 
 // guard decides which requests may do what.
 type guard struct {
-	loopback     bool // the server is bound to loopback
+	loopback     bool // The server is bound to a loopback address.
 	tokens       tokens
 	protectReads bool
 	origins      *http.CrossOriginProtection
 }
 
-// refusal is an answer to a request that is not allowed.
+// refusal is the response to a request that is not allowed.
 type refusal struct {
 	status int
 	text   string
@@ -29,7 +29,7 @@ type refusal struct {
 // searches for this text.
 const tokenKey = "admin.token_file"
 
-// tokenUnusable is the response if the token file cannot be read. The reason is not for clients without a token.
+// tokenUnusable is the response if the token file cannot be read. It hides the reason, because the client is not authenticated.
 const tokenUnusable = "mqedge cannot use its " + tokenKey + ": see its log for the reason"
 
 // tokenFailure returns the response to a request whose token could not be checked because of err.
@@ -60,8 +60,8 @@ func newGuard(loopback bool, o Options) *guard {
 	return &guard{loopback: loopback, tokens: t, protectReads: o.ProtectReads, origins: http.NewCrossOriginProtection()}
 }
 
-// changes is who may change things: open, token or refused.
-func (g *guard) changes() string {
+// changePolicy returns who may make changes, as in [Access].Changes.
+func (g *guard) changePolicy() string {
 	switch {
 	case g.tokens.adminFile != "":
 		return "token"
@@ -71,10 +71,10 @@ func (g *guard) changes() string {
 	return "refused"
 }
 
-// change checks a call that changes something. A token is enough, because browsers do not send it by themselves. Without a token file,
-// all clients on loopback are trusted except web pages of other origins, and those whose name was made to resolve to this host
-// (DNS rebinding).
-func (g *guard) change(r *http.Request) (*refusal, error) {
+// authorizeChange checks a request that changes something. A token is enough, because browsers do not send it by themselves. Without a
+// token file, all clients on loopback are trusted, except web pages that have another origin or whose name was made to resolve to this
+// host (DNS rebinding).
+func (g *guard) authorizeChange(r *http.Request) (*refusal, error) {
 	if g.tokens.adminFile != "" {
 		return g.tokens.require(r, adminToken, "changes need")
 	}
@@ -84,16 +84,16 @@ func (g *guard) change(r *http.Request) (*refusal, error) {
 	if err := g.origins.Check(r); err != nil {
 		return &refusal{http.StatusForbidden, "changes are refused from web pages of another origin"}, nil
 	}
-	if !localName(r.Host) {
+	if !isIPOrLocalhost(r.Host) {
 		return &refusal{http.StatusForbidden, fmt.Sprintf("changes are refused for the host name %.80q: use an IP address or localhost", r.Host)}, nil
 	}
 	return nil, nil
 }
 
-// read checks a call that changes nothing.
-func (g *guard) read(r *http.Request) (*refusal, error) {
-	if no := g.host(r); no != nil {
-		return no, nil
+// authorizeRead checks a request that changes nothing.
+func (g *guard) authorizeRead(r *http.Request) (*refusal, error) {
+	if denied := g.checkHostHeader(r); denied != nil {
+		return denied, nil
 	}
 	switch {
 	case !g.protectReads || alwaysOpen(r.Pattern):
@@ -109,33 +109,33 @@ func alwaysOpen(pattern string) bool {
 	return slices.Contains([]string{"/livez", "/readyz", "/{$}", "/ui/{file}"}, pattern)
 }
 
-// host checks the host name of a call that reads the API. On loopback it refuses web pages whose name was made to resolve to this host, because to a
-// browser they have the same origin. Pages for monitoring are open.
-func (g *guard) host(r *http.Request) *refusal {
-	if !g.loopback || !strings.HasPrefix(r.URL.Path, "/api/") || localName(r.Host) {
+// checkHostHeader protects reads of the API on loopback from DNS rebinding: a web page whose name was made to resolve to this host has the
+// same origin to a browser. Paths outside /api/, such as /metrics and the probes, accept any host name.
+func (g *guard) checkHostHeader(r *http.Request) *refusal {
+	if !g.loopback || !strings.HasPrefix(r.URL.Path, "/api/") || isIPOrLocalhost(r.Host) {
 		return nil
 	}
 	return &refusal{http.StatusForbidden, fmt.Sprintf("requests for the host name %.80q are refused on loopback, to prevent DNS rebinding: "+
 		"use an IP address or localhost, and let a reverse proxy send one of them in the Host header", r.Host)}
 }
 
-// profile allows pprof: it shows memory, and it costs CPU.
-func (g *guard) profile(r *http.Request) *refusal {
+// authorizeProfile restricts pprof to loopback, because profiles reveal memory and cost CPU.
+func (g *guard) authorizeProfile(r *http.Request) *refusal {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
-	if !g.loopback || err != nil || !peer.Addr().Unmap().IsLoopback() || !localName(r.Host) {
+	if !g.loopback || err != nil || !peer.Addr().Unmap().IsLoopback() || !isIPOrLocalhost(r.Host) {
 		return &refusal{http.StatusForbidden, "profiles are served on loopback only: bind admin to 127.0.0.1 and send the request from this host"}
 	}
-	// A page of another origin cannot read a profile, but it could start one. The check lets every GET pass, so it is asked about a POST.
-	costly := *r
-	costly.Method = http.MethodPost
-	if g.origins.Check(&costly) != nil {
+	// A page of another origin cannot read a profile, but it could start one. origins.Check allows every GET, so pretend a POST.
+	asPost := *r
+	asPost.Method = http.MethodPost
+	if g.origins.Check(&asPost) != nil {
 		return &refusal{http.StatusForbidden, "profiles are refused to web pages of another origin: enter the URL in the browser, or use go tool pprof"}
 	}
 	return nil
 }
 
-// localName reports whether a Host header has an IP address or localhost, which DNS rebinding cannot use.
-func localName(hostport string) bool {
+// isIPOrLocalhost reports whether a Host header is one that DNS rebinding cannot produce.
+func isIPOrLocalhost(hostport string) bool {
 	host, _, err := net.SplitHostPort(hostport)
 	if err != nil {
 		host = strings.Trim(hostport, "[]")

@@ -12,7 +12,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
-// Groups have their own path, because an older server would ignore filters that it does not know, and disconnect other clients.
+// kickPath disconnects a group of clients. It is a separate path, because an older server would ignore filters that it does not know, and
+// disconnect the wrong clients.
 const kickPath = "/api/v1/kick"
 
 // KickOptions say what happens to a group of clients.
@@ -24,16 +25,16 @@ type Kicking = maintenance.Kicking
 // kickGroup also serves the preview, which is a GET request.
 func (s *Server) kickGroup(w http.ResponseWriter, r *http.Request) {
 	f, o, err := parseKick(r.URL.Query())
-	if _, malformed := url.ParseQuery(r.URL.RawQuery); malformed != nil { // Query drops such a parameter.
+	if _, malformed := url.ParseQuery(r.URL.RawQuery); malformed != nil { // URL.Query silently drops a malformed parameter.
 		err = fmt.Errorf("the parameters cannot be decoded: %w: percent-encode their values", malformed)
 	}
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	o.DryRun = r.Method != http.MethodPost
 	result, err := s.o.Control.KickGroup(r.Context(), f, o)
-	conclude(w, result, err)
+	writeResult(w, result, err)
 }
 
 func parseKick(q url.Values) (f group.Filter, o KickOptions, err error) {
@@ -63,7 +64,7 @@ func (c *Client) KickGroup(ctx context.Context, f group.Filter, o KickOptions) (
 		q.Set("local", "true")
 	}
 	if o.DryRun {
-		return request[Kicking](ctx, c.patient(), http.MethodGet, kickPath+"/preview?"+q.Encode())
+		return request[Kicking](ctx, c.withSlowTimeout(), http.MethodGet, kickPath+"/preview?"+q.Encode())
 	}
-	return request[Kicking](ctx, c.patient(), http.MethodPost, kickPath+"?"+q.Encode())
+	return request[Kicking](ctx, c.withSlowTimeout(), http.MethodPost, kickPath+"?"+q.Encode())
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Node is the endpoints of one node in an upstream. There is at least one. An endpoint without a node is alone in its own.
+// Node is the endpoints of one node in an upstream. There is at least one. An endpoint without a node name forms a Node by itself.
 type Node []Endpoint
 
 // Nodes groups the endpoints by node, in the order in which the nodes first appear.
@@ -37,7 +37,7 @@ func (e *Endpoint) IsLike(other *Endpoint) bool {
 	return e.State == other.State && e.Health == other.Health && (sameCause || e.Reason == other.Reason)
 }
 
-// Label returns the node, the name and the address, as far as the endpoint has them.
+// Label returns the node, the name and the address, omitting those that are empty.
 func (e *Endpoint) Label() string { return strings.TrimSpace(e.Node + " " + e.PortLabel()) }
 
 // PortLabel is [Endpoint.Label] without the node.

@@ -50,7 +50,7 @@ func TestAFilterThatAnOldServerIgnoresGivesNoWrongResult(t *testing.T) {
 	if _, err := c.Connections(t.Context(), group.Filter{TLSVersion: "none"}, 1); err == nil || !strings.Contains(err.Error(), "too old") {
 		t.Errorf("a field that the server does not list: %v", err)
 	}
-	c = serveWithoutFilters(t, maxFilteredHere+1, all...)
+	c = serveWithoutFilters(t, maxClientSideFiltered+1, all...)
 	if _, err := c.Connections(t.Context(), group.Filter{Username: "ann"}, 1); err == nil || !strings.Contains(err.Error(), "too many") {
 		t.Errorf("more connections than the client filters: %v", err)
 	}
@@ -59,10 +59,10 @@ func TestAFilterThatAnOldServerIgnoresGivesNoWrongResult(t *testing.T) {
 func TestAnOldServerNeverIgnoresAFilterOfRefusedClientsOrACount(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/api/v1/refused" {
-			fail(w, http.StatusNotFound, unknownPath+" "+r.URL.Path)
+			writeError(w, http.StatusNotFound, unknownPath+" "+r.URL.Path)
 			return
 		}
-		answer(w, http.StatusOK, RefusedList{Total: 7})
+		writeJSON(w, http.StatusOK, RefusedList{Total: 7})
 	}))
 	t.Cleanup(server.Close)
 	c := NewClient(server.Listener.Addr().String())

@@ -10,7 +10,7 @@ import (
 
 // Overriding is the response to a request that cancels a rebalance, or forces the move of a listener's clients.
 type Overriding struct {
-	On       string                `json:"on,omitempty"` // As in [maintenance.Outcome].
+	On       string                `json:"on,omitempty"` // The affected edges, as text for people.
 	Override *maintenance.Override `json:"override,omitempty"`
 }
 
@@ -25,11 +25,11 @@ func (s *Server) forceReroute(w http.ResponseWriter, r *http.Request) {
 func overrideMove(w http.ResponseWriter, r *http.Request, name string, do func(name string, local bool) (maintenance.Outcome, error)) {
 	local, err := parseFlag(r.URL.Query(), "local")
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	outcome, err := do(name, local)
-	conclude(w, Overriding{outcome.On, outcome.Override}, err)
+	writeResult(w, Overriding{On: outcome.On, Override: outcome.Override}, err)
 }
 
 // CancelRebalance ends the manual rebalance of an upstream. It has its own path, because an older server would ignore a parameter and
@@ -39,7 +39,8 @@ func (c *Client) CancelRebalance(ctx context.Context, upstream string, local boo
 	return request[Overriding](ctx, c, http.MethodPost, path+drainQuery(Drain{Local: local}))
 }
 
-// ForceReroute forces the move that the shares of a listener have caused. The error is [ErrUnknownPath] for an older server.
+// ForceReroute disconnects the clients that a listener's changed shares (route percentages) send to another upstream, even if that upstream
+// cannot take them, which normally pauses the move. The error is [ErrUnknownPath] for an older server.
 func (c *Client) ForceReroute(ctx context.Context, listener string, local bool) (Overriding, error) {
 	path := "/api/v1/listeners/" + url.PathEscape(listener) + "/move/force"
 	return request[Overriding](ctx, c, http.MethodPost, path+drainQuery(Drain{Local: local}))

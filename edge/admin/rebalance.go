@@ -12,11 +12,11 @@ import (
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
-// Rebalance is the answer to a request to spread clients evenly.
+// Rebalance is the response to a request to spread an upstream's clients evenly over its endpoints.
 type Rebalance struct {
 	Upstream string  `json:"upstream"`
-	Over     float64 `json:"over_seconds"`
-	On       string  `json:"on,omitempty"` // which edges; "" if there is only one
+	Over     float64 `json:"over_seconds"` // The time over which the clients are moved.
+	On       string  `json:"on,omitempty"` // The affected edges, such as "all edges". It is "" without gossip.
 
 	Override *maintenance.Override `json:"override,omitempty"` // Set if the rebalance is forced.
 }
@@ -24,20 +24,21 @@ type Rebalance struct {
 func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) {
 	how, err := parseDrain(r.URL.Query())
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	upstream := r.PathValue("upstream")
 	over, outcome, err := s.o.Control.Rebalance(upstream, how)
-	conclude(w, Rebalance{upstream, over.Seconds(), outcome.On, outcome.Override}, err)
+	writeResult(w, Rebalance{Upstream: upstream, Over: over.Seconds(), On: outcome.On, Override: outcome.Override}, err)
 }
 
-// Rebalance spreads the connected clients of an upstream evenly over its endpoints. Keep of how is not used.
+// Rebalance spreads the connected clients of an upstream evenly over its endpoints. It takes a drain's options, but ignores how.Keep.
 func (c *Client) Rebalance(ctx context.Context, upstream string, how Drain) (Rebalance, error) {
 	return request[Rebalance](ctx, c, http.MethodPost, "/api/v1/upstreams/"+url.PathEscape(upstream)+"/rebalance"+drainQuery(how))
 }
 
-// Staying returns the upstreams of these whose connected clients do not move to endpoints that return.
+// Staying returns those of the named upstreams that have several endpoints, but no automatic rebalancing. When an endpoint returns to
+// service there, connected clients stay where they are.
 func Staying(s Status, upstreams ...string) (names []string) {
 	for _, u := range s.Upstreams {
 		if slices.Contains(upstreams, u.Name) && !u.Rebalances && len(u.Endpoints) > 1 {

@@ -14,13 +14,13 @@ func (s *Server) reconnects(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	limit, err := parseLimit(q)
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	report := s.o.Source.Reconnects(q.Get("client_id"))
 	report.Clients = slicesx.OrEmpty(report.Clients[:min(len(report.Clients), limit)])
 	report.Addresses = report.Addresses[:min(len(report.Addresses), limit)]
-	answer(w, http.StatusOK, report)
+	writeJSON(w, http.StatusOK, report)
 }
 
 // Reconnects requests the client ids that reconnect unusually often. An empty clientID matches all, and a limit of 0 leaves it to the server.

@@ -16,14 +16,14 @@ import (
 type RefusedQuery struct {
 	group.Filter
 	Reason string
-	Since  time.Duration // how long ago the latest attempt may have been
-	Limit  int           // 0 leaves it to the server
+	Since  time.Duration // The maximum age of a client's latest attempt.
+	Limit  int           // 0 means the server's default.
 }
 
-// RefusedList is the answer of /api/v1/refused.
+// RefusedList is the response of /api/v1/refused.
 type RefusedList struct {
-	Total   int             `json:"total"`   // that match
-	Refused []refused.Entry `json:"refused"` // the latest first; up to the limit
+	Total   int             `json:"total"`   // All matches, regardless of the limit.
+	Refused []refused.Entry `json:"refused"` // The latest first.
 
 	// Addresses is the number of addresses among all that match. Older servers omit it.
 	Addresses int `json:"addresses,omitempty"`
@@ -42,18 +42,18 @@ func (s *Server) refused(w http.ResponseWriter, r *http.Request) {
 		err = errListBy
 	}
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	all := slicesx.OrEmpty(s.findRefused(query))
 	list := RefusedList{Total: len(all), Refused: all[:min(len(all), query.Limit)], TCPListeners: s.tcpListeners(query)}
 	list.Addresses = refused.CountAddresses(all)
-	w.Header().Set(filtersHeader, applied(query.parameters()))
+	w.Header().Set(filtersHeader, filterNames(query.parameters()))
 	if query.NeedsConnect() {
-		query.Filter = query.Undecided()
+		query.Filter = query.Undecided() // Selects the clients that might match, but whose CONNECT was not read.
 		list.Unidentified = new(len(s.findRefused(query)))
 	}
-	answer(w, http.StatusOK, list)
+	writeJSON(w, http.StatusOK, list)
 }
 
 func (s *Server) findRefused(query RefusedQuery) []refused.Entry {
@@ -64,7 +64,7 @@ func (s *Server) findRefused(query RefusedQuery) []refused.Entry {
 	return s.o.Source.Refused(f)
 }
 
-// tcpListeners returns the listeners of a query that do not read what their endpoints respond.
+// tcpListeners returns the query's listeners with protocol tcp, which do not parse the broker's response.
 func (s *Server) tcpListeners(query RefusedQuery) (names []string) {
 	for _, l := range s.o.Source.Listeners() {
 		selected := query.Listener == "" || query.Listener == l.Name
@@ -89,7 +89,7 @@ func parseRefused(q url.Values) (query RefusedQuery, err error) {
 	return query, err
 }
 
-// parameters returns those that are set, without the limit.
+// parameters returns the query as URL parameters, without the limit.
 func (query RefusedQuery) parameters() url.Values {
 	q := query.Query()
 	if query.Reason != "" {
@@ -103,12 +103,12 @@ func (query RefusedQuery) parameters() url.Values {
 
 // Refused requests the clients that were not served. It fails if the server is too old to know a filter.
 func (c *Client) Refused(ctx context.Context, query RefusedQuery) (list RefusedList, err error) {
-	header, err := c.fetch(ctx, http.MethodGet, "/api/v1/refused?"+withLimit(query.parameters(), query.Limit), &list)
+	header, err := c.callWithHeader(ctx, http.MethodGet, "/api/v1/refused?"+withLimit(query.parameters(), query.Limit), &list)
 	if err != nil {
 		return RefusedList{}, err
 	}
-	knownToAll := query.Reason == "" && query.Filter == group.Filter{ClientID: query.ClientID, Network: query.Network}
-	if !knownToAll && header.Get(filtersHeader) != applied(query.parameters()) {
+	allVersionsSupport := query.Reason == "" && query.Filter == group.Filter{ClientID: query.ClientID, Network: query.Network}
+	if !allVersionsSupport && header.Get(filtersHeader) != filterNames(query.parameters()) {
 		return RefusedList{}, c.tooOldForFilter()
 	}
 	return list, nil

@@ -17,7 +17,7 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-const index = `mqedge admin address
+const apiIndex = `mqedge admin address
 
 GET  /                             the dashboard
 GET  /metrics                      Prometheus
@@ -100,10 +100,10 @@ const unknownPath = "there is nothing at"
 
 const profilePath = "/debug/pprof/"
 
-// methods are the handlers of one path. GET answers HEAD too; all others change something.
+// methods are the handlers of one path. The GET handler also serves HEAD. Every other method counts as a change.
 type methods map[string]http.HandlerFunc
 
-// handler has all routes; loopback is whether the server is bound to it.
+// handler serves all routes. loopback says whether the server is bound to a loopback address.
 func (s *Server) handler(loopback bool) http.Handler {
 	g := newGuard(loopback, s.o)
 	mux := http.NewServeMux()
@@ -111,7 +111,7 @@ func (s *Server) handler(loopback bool) http.Handler {
 		mux.Handle(pattern, s.dispatch(g, m))
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		fail(w, http.StatusNotFound, fmt.Sprintf("%s %.200s: GET /api/v1/ lists the available paths", unknownPath, r.URL.Path))
+		writeError(w, http.StatusNotFound, fmt.Sprintf("%s %.200s: GET /api/v1/ lists the available paths", unknownPath, r.URL.Path))
 	})
 	return mux
 }
@@ -120,15 +120,15 @@ func (s *Server) handler(loopback bool) http.Handler {
 func (s *Server) routes(g *guard) map[string]methods {
 	all := make(map[string]methods)
 	route := func(pattern string, m methods) { all[pattern] = m }
-	list := func(pattern string, snapshot func() any) {
-		route(pattern, methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, snapshot()) }})
+	snapshotRoute := func(pattern string, snapshot func() any) {
+		route(pattern, methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, http.StatusOK, snapshot()) }})
 	}
 	src := s.o.Source
 
 	route("/{$}", methods{http.MethodGet: uiFile("index.html")})
 	route("/ui/{file}", methods{http.MethodGet: uiFile("")})
-	route("/api/v1/{$}", methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { plain(w, http.StatusOK, index) }})
-	route("/livez", methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { plain(w, http.StatusOK, "ok\n") }})
+	route("/api/v1/{$}", methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, apiIndex) }})
+	route("/livez", methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok\n") }})
 	route("/readyz", methods{http.MethodGet: s.ready})
 	route("/metrics", methods{http.MethodGet: promhttp.HandlerFor(s.o.Gatherer, promhttp.HandlerOpts{
 		ErrorHandling:       promhttp.ContinueOnError,
@@ -136,14 +136,14 @@ func (s *Server) routes(g *guard) map[string]methods {
 		MaxRequestsInFlight: 4,
 	}).ServeHTTP})
 
-	list("/api/v1/problems", func() any { return slicesx.OrEmpty(src.Problems()) })
-	list("/api/v1/listeners", func() any { return slicesx.OrEmpty(src.Listeners()) })
-	list("/api/v1/upstreams", func() any { return slicesx.OrEmpty(src.Upstreams()) })
-	list("/api/v1/members", func() any { return slicesx.OrEmpty(src.Members()) })
+	snapshotRoute("/api/v1/problems", func() any { return slicesx.OrEmpty(src.Problems()) })
+	snapshotRoute("/api/v1/listeners", func() any { return slicesx.OrEmpty(src.Listeners()) })
+	snapshotRoute("/api/v1/upstreams", func() any { return slicesx.OrEmpty(src.Upstreams()) })
+	snapshotRoute("/api/v1/members", func() any { return slicesx.OrEmpty(src.Members()) })
 	route("/api/v1/members/{member}/forget", methods{http.MethodPost: s.forget})
-	list("/api/v1/announcements", func() any { return src.Announcements() })
-	list("/api/v1/certificates", func() any { return slicesx.OrEmpty(src.Certificates()) })
-	list("/api/v1/version", func() any { return s.o.Version })
+	snapshotRoute("/api/v1/announcements", func() any { return src.Announcements() })
+	snapshotRoute("/api/v1/certificates", func() any { return slicesx.OrEmpty(src.Certificates()) })
+	snapshotRoute("/api/v1/version", func() any { return s.o.Version })
 	route("/api/v1/status", methods{http.MethodGet: s.status})
 	route("/api/v1/events", methods{http.MethodGet: s.events})
 	route("/api/v1/history", methods{http.MethodGet: s.history})
@@ -162,16 +162,16 @@ func (s *Server) routes(g *guard) map[string]methods {
 	route("/api/v1/reopen", methods{http.MethodPost: s.reopen})
 	route("/api/v1/stop", methods{http.MethodPost: s.stop})
 	route("/api/v1/listeners/{listener}/routes/{upstream}", methods{http.MethodPost: s.setShare})
-	list("/api/v1/drains", func() any { return src.Drains() })
+	snapshotRoute("/api/v1/drains", func() any { return src.Drains() })
 	route("/api/v1/blocked", methods{
 		http.MethodGet: func(w http.ResponseWriter, _ *http.Request) {
-			answer(w, http.StatusOK, slicesx.OrEmpty(src.Blocked()))
+			writeJSON(w, http.StatusOK, slicesx.OrEmpty(src.Blocked()))
 		},
 		http.MethodPost:   s.block,
 		http.MethodDelete: s.unblock,
 	})
 	route(kickPath, methods{http.MethodPost: s.kickGroup, http.MethodDelete: s.unblock})
-	route(kickPath+"/preview", methods{http.MethodGet: s.kickGroup})
+	route(kickPath+"/preview", methods{http.MethodGet: s.kickGroup}) // kickGroup makes a dry run unless the method is POST.
 	route("/api/v1/drains/{command}", methods{http.MethodGet: s.drainProgress})
 	route("/api/v1/upstreams/{upstream}/rebalance", methods{http.MethodPost: s.rebalance})
 	route("/api/v1/upstreams/{upstream}/rebalance/cancel", methods{http.MethodPost: s.cancelRebalance})
@@ -189,8 +189,8 @@ func (s *Server) routes(g *guard) map[string]methods {
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
 		route(profilePath+path, methods{http.MethodGet: func(w http.ResponseWriter, r *http.Request) {
-			if no := g.profile(r); no != nil {
-				fail(w, no.status, no.text)
+			if denied := g.authorizeProfile(r); denied != nil {
+				writeError(w, denied.status, denied.text)
 				return
 			}
 			h(w, r)
@@ -199,7 +199,7 @@ func (s *Server) routes(g *guard) map[string]methods {
 	return all
 }
 
-// dispatch picks the handler by method and lets a changing one run only when the guard allows it.
+// dispatch picks the handler by method, and runs it if the guard allows the request.
 func (s *Server) dispatch(g *guard, m methods) http.Handler {
 	allowed := make([]string, 0, len(m)+1)
 	for method := range m {
@@ -219,26 +219,26 @@ func (s *Server) dispatch(g *guard, m methods) http.Handler {
 		h, ok := m[method]
 		if !ok {
 			w.Header().Set("Allow", allow)
-			fail(w, http.StatusMethodNotAllowed, fmt.Sprintf("the method %.20s is not allowed for this path: use %s", r.Method, allow))
+			writeError(w, http.StatusMethodNotAllowed, fmt.Sprintf("the method %.20s is not allowed for this path: use %s", r.Method, allow))
 			return
 		}
-		changes, check := method != http.MethodGet, g.read
-		if changes {
-			check = g.change
+		isChange, authorize := method != http.MethodGet, g.authorizeRead
+		if isChange {
+			authorize = g.authorizeChange
 		}
-		no, err := check(r)
+		denied, err := authorize(r)
 		if err != nil {
 			s.o.Logger.Error("admin: a call cannot be authorized", "error", err)
-			no = new(tokenFailure(err))
+			denied = new(tokenFailure(err))
 		}
-		if no != nil {
-			if no.status == http.StatusUnauthorized {
+		if denied != nil {
+			if denied.status == http.StatusUnauthorized {
 				w.Header().Set("WWW-Authenticate", "Bearer")
 			}
-			fail(w, no.status, no.text)
+			writeError(w, denied.status, denied.text)
 			return
 		}
-		if changes {
+		if isChange {
 			s.o.Logger.Info("admin: changing call", "method", r.Method, "path", r.URL.RequestURI(), "peer", r.RemoteAddr)
 			if s.o.WrapCommand != nil {
 				h = s.o.WrapCommand(h)
@@ -254,31 +254,31 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	}
 	switch ok, why := s.o.Source.Ready(); {
 	case !ok:
-		plain(w, http.StatusServiceUnavailable, why+"\n")
+		writeText(w, http.StatusServiceUnavailable, why+"\n")
 	case why != "":
-		plain(w, http.StatusOK, "ready, but "+why+"\n")
+		writeText(w, http.StatusOK, "ready, but "+why+"\n")
 	default:
-		plain(w, http.StatusOK, "ready\n")
+		writeText(w, http.StatusOK, "ready\n")
 	}
 }
 
 func (s *Server) config(w http.ResponseWriter, _ *http.Request) {
 	var tree any
 	if err := yaml.Unmarshal(s.o.Source.Config(), &tree); err != nil {
-		fail(w, http.StatusInternalServerError, fmt.Sprintf("the configuration in effect cannot be read back: %v", err))
+		writeError(w, http.StatusInternalServerError, fmt.Sprintf("the configuration in effect cannot be read back: %v", err))
 		return
 	}
-	answer(w, http.StatusOK, tree)
+	writeJSON(w, http.StatusOK, tree)
 }
 
 func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
 	result, err := s.o.Control.Reload(r.Context())
 	if err == nil {
 		result.Problems = s.o.Source.Failures()
-		answer(w, http.StatusOK, result)
+		writeJSON(w, http.StatusOK, result)
 		return
 	}
-	answer(w, http.StatusUnprocessableEntity, map[string]any{
+	writeJSON(w, http.StatusUnprocessableEntity, map[string]any{
 		"error":    "the configuration was not loaded; the previous configuration stays in force",
 		"problems": strings.Split(strings.TrimSpace(err.Error()), "\n"),
 	})
@@ -308,18 +308,18 @@ func parseLimit(q url.Values) (int, error) {
 	return limit, nil
 }
 
-func known(names []string) string {
+func joinOrNone(names []string) string {
 	if len(names) == 0 {
 		return "none"
 	}
 	return strings.Join(names, ", ")
 }
 
-// answer writes v as JSON. That a client has gone is no error.
-func answer(w http.ResponseWriter, status int, v any) {
+// writeJSON ignores write errors, which mean that the client has gone.
+func writeJSON(w http.ResponseWriter, status int, v any) {
 	body, err := json.Marshal(v)
 	if err != nil {
-		fail(w, http.StatusInternalServerError, fmt.Sprintf("the response cannot be encoded as JSON: %v", err))
+		writeError(w, http.StatusInternalServerError, fmt.Sprintf("the response cannot be encoded as JSON: %v", err))
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -329,20 +329,20 @@ func answer(w http.ResponseWriter, status int, v any) {
 	_, _ = w.Write(append(body, '\n'))
 }
 
-// conclude responds with the result of a command, or with the reason why it was not carried out.
-func conclude(w http.ResponseWriter, result any, err error) {
+// writeResult responds with the result of a command, or with the reason why it was not carried out.
+func writeResult(w http.ResponseWriter, result any, err error) {
 	if err != nil {
-		fail(w, http.StatusConflict, err.Error())
+		writeError(w, http.StatusConflict, err.Error())
 		return
 	}
-	answer(w, http.StatusOK, result)
+	writeJSON(w, http.StatusOK, result)
 }
 
-func fail(w http.ResponseWriter, status int, text string) {
-	answer(w, status, map[string]string{"error": text})
+func writeError(w http.ResponseWriter, status int, text string) {
+	writeJSON(w, status, map[string]string{"error": text})
 }
 
-func plain(w http.ResponseWriter, status int, text string) {
+func writeText(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
 	_, _ = w.Write([]byte(text))

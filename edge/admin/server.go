@@ -26,7 +26,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// Source returns snapshots, which neither side changes afterwards. The answers have its order.
+// Source returns snapshots of the running process, which nobody modifies afterwards. API responses keep the order of its lists.
 type Source interface {
 	Listeners() []Listener
 	Upstreams() []Upstream
@@ -35,32 +35,33 @@ type Source interface {
 	Certificates() []Certificate
 	Drains() Drains
 	Blocked() []Block
-	FailedReload() *FailedReload     // nil unless the latest reload has failed
-	Problems() []Problem             // The list of problems, the most severe first.
-	Failures() []string              // For [Status].Problems.
-	LatestUpgrade() *upgrade.Report  // nil if there was none
-	Successors() []container.Process // Those that wait in other containers, the newest first.
+	FailedReload() *FailedReload     // Nil unless the latest reload has failed.
+	Problems() []Problem             // What needs an operator's attention, the most severe first, for [Status].Attention.
+	Failures() []string              // The failures of components, as text, for [Status].Problems.
+	LatestUpgrade() *upgrade.Report  // Nil if there was none.
+	Successors() []container.Process // The processes in other containers that wait to replace this one, the newest first.
 	Limits() limits.Usage
-	// Connections returns how many match, and up to limit of them, each as it is when the iterator reaches it.
-	Connections(f group.Filter, limit int) (total int, some iter.Seq[proxy.Connection])
-	// Clients returns what filters compare of each connection. A value is valid until the next one.
+	// Connections returns how many connections match f, and up to limit of them. Each is read when the iterator reaches it.
+	Connections(f group.Filter, limit int) (total int, conns iter.Seq[proxy.Connection])
+	// Clients yields the filterable fields of each connection. A value is valid only until the next iteration.
 	Clients() iter.Seq[*group.Client]
-	Refused(refused.Filter) []refused.Entry      // clients that were not served, the latest first
-	Reconnects(clientID string) reconnect.Report // client ids that reconnect unusually often; "" matches all
+	Refused(refused.Filter) []refused.Entry      // The clients that were not served, the latest first.
+	Reconnects(clientID string) reconnect.Report // The client ids that reconnect unusually often. "" matches all.
 	DeviceHistory(clientID string) device.Report
-	Reconnecting() int                     // how many of them still do
-	Events(since uint64) journal.EventList // those with a greater id; all when since is 0 or was never reached
-	History(since uint64) journal.History  // the samples after that number; likewise
-	Day() journal.Day                      // the summary of the samples of the latest day
-	Config() []byte                        // the configuration in effect, as YAML
-	Ready() (bool, string)                 // with the reason why not, or what is missing although it is ready
+	Reconnecting() int                     // How many client ids reconnect unusually often right now.
+	Events(since uint64) journal.EventList // The events after the id since, or all if since is 0 or above the latest id.
+	History(since uint64) journal.History  // Like Events, for the numbered samples.
+	Day() journal.Day                      // The summary of the latest day's samples.
+	Config() []byte                        // The configuration in effect, as YAML.
+	Ready() (ready bool, reason string)    // A reason that comes with true is a warning.
 
 	// FindDevice asks all edges about a client id, and waits some seconds for them.
 	FindDevice(ctx context.Context, clientID string, o maintenance.FindOptions) DeviceSearch
-	OtherEdges() int // How many other edges that search concerns.
+	OtherEdges() int // How many other edges FindDevice would search.
 }
 
-// Control changes the running process. Its methods may be called concurrently.
+// Control changes the running process. Its methods may be called concurrently. A target is an endpoint, a node or a host. local limits a
+// command to this edge.
 type Control interface {
 	// Reload reads the configuration again, and returns how it differs from the previous one. After an error nothing has changed, and
 	// each line of its text is one problem. It must not wait for the end of the admin server that called it.
@@ -72,59 +73,61 @@ type Control interface {
 	Reopen(context.Context) error
 	// Stop begins to drain the process, which then ends. It does not wait for that.
 	Stop(context.Context) error
-	// Drain stops new connections to an endpoint or a host, and begins to evict its clients. The error is an [intent.NotFoundError] if the
+	// Drain stops new connections to a target, and begins to evict its clients. The error is an [intent.NotFoundError] if the
 	// target names no endpoint, as for the next three methods.
 	Drain(t intent.Target, how Drain) (maintenance.Change, error)
 	// PreviewDrain returns what Drain would change, and changes nothing.
 	PreviewDrain(t intent.Target, local bool) (maintenance.Change, error)
-	// ForecastDrain returns how the clients of all edges would leave in such a drain, and changes nothing.
+	// ForecastDrain returns how many clients Drain would move live, and how many would reconnect. It changes nothing.
 	ForecastDrain(ctx context.Context, t intent.Target, local bool) (maintenance.Forecast, error)
 	// Fitness returns what the checks of all edges say about the target and the other endpoints.
 	Fitness(ctx context.Context, t intent.Target, local bool) (maintenance.Fitness, error)
 	// Challenge logs in at the target with a wrong password, and at the other primary endpoints if the target accepts it.
 	Challenge(ctx context.Context, t intent.Target) (Challenge, error)
-	// Enable puts an endpoint or a host back into use, with local on this edge alone. Clients that were not evicted yet stay.
+	// Enable ends the drain of a target. Clients that were not evicted yet stay.
 	Enable(t intent.Target, local bool) (maintenance.Change, error)
-	// DrainProgress returns how far all edges are with the command that Drain has returned.
+	// DrainProgress returns each edge's progress with a drain. command is the id that Drain has returned.
 	DrainProgress(command string) (maintenance.Progress, error)
-	// Rebalance spreads the connected clients of an upstream evenly over its endpoints, once, over a time that it returns. It ignores how.Keep.
+	// Rebalance spreads the connected clients of an upstream evenly over its endpoints, once. It returns the time over which
+	// they are moved, and ignores how.Keep.
 	Rebalance(upstream string, how Drain) (time.Duration, maintenance.Outcome, error)
 	// CancelRebalance ends the manual rebalance of an upstream.
 	CancelRebalance(upstream string, local bool) (maintenance.Outcome, error)
-	// ForceReroute forces the move that the shares of a listener have caused.
+	// ForceReroute disconnects the clients that a listener's shares send to another upstream, even if that upstream cannot take them.
 	ForceReroute(listener string, local bool) (maintenance.Outcome, error)
-	// SetShare sets the share of a listener's route to an upstream by hand.
+	// SetShare overrides the share of a listener's route: the percentage of clients that it sends to the upstream.
 	SetShare(ctx context.Context, listener, upstream string, how ShareChange) (Rerouting, error)
 	// Kick closes the connections of an MQTT client and returns how many there were.
 	Kick(clientID string) int
-	// Block closes the connections of an MQTT client, and refuses it for a time: on all edges, or with local on this edge alone.
-	Block(clientID string, lasts time.Duration, local bool) (Blocking, error)
+	// Block closes the connections of an MQTT client, and refuses it for a time.
+	Block(clientID string, duration time.Duration, local bool) (Blocking, error)
 	// KickGroup closes the connections that match a filter, on all edges, and may block their group.
 	KickGroup(context.Context, group.Filter, KickOptions) (Kicking, error)
 	// Unblock ends the block that has this filter. The error is [intent.ErrNotBanned] if there is nothing to end.
 	Unblock(group.Filter) error
-	// Forget ends the problem of a dead gossip member on all edges and agents. The error is [gossip.ErrUnknownMember] if there is no such member.
+	// Forget makes all edges and agents stop reporting a dead gossip member. The error is [gossip.ErrUnknownMember] if there is no such
+	// member.
 	Forget(member string) (Forgetting, error)
 }
 
-// Drain is how an endpoint is drained. The zero value evicts its clients over the time in the configuration.
+// Drain holds the options of a drain. The zero value evicts the clients over the time in the configuration.
 type Drain = intent.How
 
-// ShareChange is how a share is set.
+// ShareChange holds [Control.SetShare]'s options.
 type ShareChange struct {
-	Share *int // in thousandths of a percent; nil means that of the file
-	Local bool // on this edge alone
+	Share *int // In thousandths of a percent. Nil restores the share in the configuration file.
+	Local bool // Only this edge applies the share.
 }
 
-// Rerouting is the effect of a share that was set by hand.
+// Rerouting is the result of [Control.SetShare].
 type Rerouting struct {
 	Listener string  `json:"listener"`
 	Upstream string  `json:"upstream"`
-	Share    float64 `json:"share"` // in percent, like Before
+	Share    float64 `json:"share"` // In percent, like Before.
 	Before   float64 `json:"share_before"`
-	Clients  int     `json:"clients"` // that are evicted, on all edges
+	Clients  int     `json:"clients"` // How many clients are evicted, on all edges.
 	Over     float64 `json:"over_seconds"`
-	Edges    int     `json:"edges"` // that have followed
+	Edges    int     `json:"edges"` // How many edges have applied the share.
 	// Unsaved says why a restart will end the share. It is empty if the share is in the state file.
 	Unsaved string `json:"unsaved,omitempty"`
 }
@@ -135,9 +138,9 @@ type Options struct {
 	Control   Control
 	Gatherer  prometheus.Gatherer
 	Version   Version
-	Host      string       // the name of the host
-	TokenFile string       // holds the bearer token for changing calls; read for each, so it can be replaced
-	Logger    *slog.Logger // nil = slog.Default()
+	Host      string       // This host's name.
+	TokenFile string       // Holds the bearer token that changes need. It is read for each request, so the token can be rotated.
+	Logger    *slog.Logger // Nil means slog.Default().
 
 	// ProtectReads requires the token for every request that shows data. It needs a TokenFile.
 	ProtectReads bool
@@ -153,12 +156,12 @@ type Options struct {
 // writeTimeout limits the time from a request to the end of its response, so it includes the work of the handler. It must outlast the longest
 // wait of a [Client]. Otherwise the server would finish a slow reload, but close the connection instead of responding, and the command would
 // report "no answer: EOF" for a reload that has succeeded.
-const writeTimeout = max(reloadTimeout, groupTimeout) + 30*time.Second
+const writeTimeout = max(reloadTimeout, slowTimeout) + 30*time.Second
 
 // Server serves the admin address.
 type Server struct {
 	o     Options
-	grace time.Duration // for requests under way when the server ends
+	grace time.Duration // How long running requests may take once the server shuts down.
 }
 
 // New makes a Server.
@@ -189,7 +192,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 
 	select {
 	case err := <-served:
-		_ = hs.Close() // the error that matters is the one of accepting
+		_ = hs.Close() // The error from Serve matters more.
 		return err
 	case <-ctx.Done():
 	}

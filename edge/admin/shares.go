@@ -14,10 +14,10 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 )
 
-// shareInFile stands for the share that the configuration file says.
+// shareInFile stands for the share in the configuration file.
 const shareInFile = "file"
 
-// parseShare returns thousandths of a percent, or nil for that of the file.
+// parseShare returns thousandths of a percent, or nil for shareInFile.
 func parseShare(text string) (*int, error) {
 	if text == shareInFile {
 		return nil, nil
@@ -27,8 +27,8 @@ func parseShare(text string) (*int, error) {
 	if !ok || err != nil || !(percent >= 0 && percent <= 100) {
 		return nil, fmt.Errorf("the share %.40q is invalid: write a percentage from 0%% to 100%%, or %s to use the share in the configuration file", text, shareInFile)
 	}
-	size := int(math.Round(percent * 1000))
-	return &size, nil
+	thousandths := int(math.Round(percent * 1000))
+	return &thousandths, nil
 }
 
 func (s *Server) setShare(w http.ResponseWriter, r *http.Request) {
@@ -38,14 +38,14 @@ func (s *Server) setShare(w http.ResponseWriter, r *http.Request) {
 		how.Local, err = parseFlag(r.URL.Query(), "local")
 	}
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	result, err := s.o.Control.SetShare(r.Context(), r.PathValue("listener"), r.PathValue("upstream"), how)
-	conclude(w, result, err)
+	writeResult(w, result, err)
 }
 
-// SetShare sets the share of a listener's route to an upstream: a percentage such as 20%, or "file" for what the file says.
+// SetShare sets the percentage of clients that a listener's route sends to an upstream, such as 20%, or "file" for the configured share.
 func (c *Client) SetShare(ctx context.Context, listener, upstream, share string, local bool) (Rerouting, error) {
 	q := url.Values{"share": {share}}
 	if local {
@@ -55,10 +55,10 @@ func (c *Client) SetShare(ctx context.Context, listener, upstream, share string,
 	return request[Rerouting](ctx, c, http.MethodPost, path)
 }
 
-// RouteList has where the clients of a listener go.
+// RouteList says where the clients of a listener go.
 type RouteList struct {
 	Listener string              `json:"listener"`
-	Upstream string              `json:"upstream"` // of clients without a route
+	Upstream string              `json:"upstream"` // For clients that match no route.
 	Routes   []proxy.RouteStats  `json:"routes"`
 	Shares   *maintenance.Shares `json:"shares,omitempty"`
 }

@@ -12,7 +12,7 @@ type State string
 
 const (
 	Down     State = "down"     // It should serve, but does not work.
-	Withheld State = "withheld" // It gets no new clients although it is not known to fail, because mqedge doubts its node or container.
+	Withheld State = "withheld" // It gets no new clients although it is not known to fail, for example because its node lacks its hooks.
 	Absent   State = "absent"   // It has left its upstream on purpose, and is listed until its connections or its pod are gone.
 	Draining State = "draining" // It gets no new clients on purpose, whether or not it works.
 	Unknown  State = "unknown"  // It gets clients, but nothing shows yet whether it works.
@@ -24,13 +24,14 @@ const neverWorked = "it has not worked yet"
 // States returns all states, the worst first.
 func States() []State { return []State{Down, Withheld, Absent, Draining, Unknown, Up} }
 
-// Rank returns the position in [States]. A state of a later version comes first.
+// Rank returns the position in [States]. It is -1 for a state that only a newer mqedge knows, which therefore sorts first.
 func (s State) Rank() int { return slices.Index(States(), s) }
 
 // InService reports whether an endpoint gets its share of the new clients.
 func (s State) InService() bool { return s == Up || s == Unknown }
 
-// MetricLabel returns the state in the terms of the released metric mqedge_upstream_endpoints, which has up, draining and down.
+// MetricLabel returns the label for the metric mqedge_upstream_endpoints. For compatibility, that metric has only up, draining and down.
+// It does not count absent endpoints.
 func (s State) MetricLabel() string {
 	switch s {
 	case Unknown:
@@ -41,7 +42,7 @@ func (s State) MetricLabel() string {
 	return string(s)
 }
 
-// TopLabel returns the state in the released terms of `mqedge top --json`.
+// TopLabel returns the state for `mqedge top --json`, which keeps the words of older versions.
 func (e *Endpoint) TopLabel() string {
 	switch {
 	case e.Absent != "":
@@ -52,23 +53,35 @@ func (e *Endpoint) TopLabel() string {
 	return e.State.MetricLabel()
 }
 
-// Decide sets the state of an endpoint and completes its reason, from what the pool, the discovery and the connection to a hook server
-// know. The released fields then follow from the result. Views read that result, and have no rules of their own.
+// Decide sets State and Health and completes Reason. Views such as the dashboard show the result, and have no rules of their own. The main
+// inputs are these fields:
+//
+//   - Up: the pool (the upstream's load balancer) considers the endpoint healthy.
+//   - Drained: it gets no new clients on purpose. That leads to the state [Draining].
+//   - Excluded: mqedge itself keeps new clients away from it. That leads to [Withheld].
+//   - Draining: it is Drained or Excluded.
+//   - Absent: why it has left the pool, or "". That leads to [Absent], or to [Down] if it is also Failing, like a pod that is not ready.
+//   - Provider: the state of the connection to a gRPC server, such as a hook server.
+//
+// Up and Draining are also API fields from before State existed, so Decide overwrites them to agree with its result.
 func (e *Endpoint) Decide() {
 	e.classify()
-	e.explain()
+	e.completeReason()
 	e.Draining = e.IsDrained() || e.State == Withheld
 	e.Up = e.Health != Down && e.Absent == ""
 }
 
-// IsDrained reports whether the endpoint gets no new clients on purpose. Older edges do not send Drained.
+// IsDrained reports whether the endpoint gets no new clients on purpose. Older edges do not send Drained, so it is derived from Draining.
 func (e *Endpoint) IsDrained() bool { return e.Drained || (e.Draining && !e.Excluded) }
 
-// classify sets State and Health. It also accepts the fewer facts that an older edge sends.
+// hasLeftOnPurpose reports whether the endpoint is out of the pool for another reason than a failure.
+func (e *Endpoint) hasLeftOnPurpose() bool { return e.Absent != "" && !e.Failing }
+
+// classify sets State and Health. It also works with the fewer fields that an older edge sends.
 func (e *Endpoint) classify() {
 	e.Health = e.health()
 	switch {
-	case e.Absent != "" && !e.Failing:
+	case e.hasLeftOnPurpose():
 		e.State = Absent
 	case e.IsDrained():
 		e.State = Draining
@@ -81,10 +94,10 @@ func (e *Endpoint) classify() {
 
 // health returns whether the endpoint works: [Up], [Down] or [Unknown].
 func (e *Endpoint) health() State {
-	// Only clients show that an endpoint without a check has stopped, and a drained one gets none.
+	// Without a health check, only clients reveal that an endpoint has stopped, and a drained endpoint gets no new ones.
 	unobserved := e.Contact.Unchecked && e.IsDrained() && e.Connections == 0
 	switch {
-	case e.Absent != "" && !e.Failing:
+	case e.hasLeftOnPurpose():
 		return Unknown
 	case e.Absent != "" || !e.Up || e.hookServerFails():
 		return Down
@@ -99,18 +112,19 @@ func (e *Endpoint) health() State {
 }
 
 // hookServerFails reports whether the endpoint is a gRPC server that gets no calls, because there is no connection to it, or because no
-// node's OnProviderLoaded has succeeded on it.
+// EMQX node's OnProviderLoaded call has succeeded on this server.
 func (e *Endpoint) hookServerFails() bool {
 	p := e.Provider
 	if p == nil {
 		return false
 	}
+	// Nodes lists the successful calls. It is also empty before any node has called, but Loaded (no call is missing) can be true then.
 	servesNoNode := !p.Loaded && len(p.Nodes) == 0
 	return !p.Connected || servesNoNode
 }
 
-// explain completes Reason, Cause and DownSince with what the pool's own health does not cover.
-func (e *Endpoint) explain() {
+// completeReason adds what the pool's health state does not cover to Reason, Cause and DownSince.
+func (e *Endpoint) completeReason() {
 	cause, since := e.Contact.ConnectError, e.Contact.FailingSince
 	switch p := e.Provider; {
 	case e.Absent != "":
@@ -137,15 +151,15 @@ func (e *Endpoint) explain() {
 	}
 }
 
-// addReason appends a text, unless the reason names its cause already.
-func (e *Endpoint) addReason(cause, text string) {
-	if !strings.Contains(e.Reason, cause) {
+// addReason appends text to Reason, unless Reason already contains keyword. So an empty keyword adds nothing.
+func (e *Endpoint) addReason(keyword, text string) {
+	if !strings.Contains(e.Reason, keyword) {
 		e.Reason = strings.TrimPrefix(e.Reason+"; "+text, "; ")
 	}
 }
 
-// classifyOlder gives a state to the endpoints of an edge that is too old to send one.
-func (s *Status) classifyOlder() {
+// fillMissingStates gives a state to the endpoints of an edge that is too old to send one.
+func (s *Status) fillMissingStates() {
 	for _, u := range s.Upstreams {
 		for i := range u.Endpoints {
 			if e := &u.Endpoints[i]; e.State == "" {

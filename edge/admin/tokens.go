@@ -29,7 +29,8 @@ type tokens struct {
 	log       *slog.Logger
 }
 
-// require refuses a request whose token allows less than needed. whatNeeds names the request in a refusal.
+// require refuses a request whose token allows less than needed. whatNeeds is the subject and verb for the refusal's text, such as
+// "changes need".
 func (t tokens) require(r *http.Request, needed tokenKind, whatNeeds string) (*refusal, error) {
 	const remedy = "; pass that file to a command with --token-file"
 	sent, err := t.identify(r)
@@ -47,17 +48,17 @@ func (t tokens) require(r *http.Request, needed tokenKind, whatNeeds string) (*r
 	return &refusal{http.StatusUnauthorized, whatNeeds + " the header " + tokenHeader + " with the token from " + keys + remedy}, nil
 }
 
-// identify tries the read token first, so that it gains nothing if a rotation has put it into both files.
+// identify tries the read token first, so that a token that is in both files during a rotation gets no admin rights.
 func (t tokens) identify(r *http.Request) (tokenKind, error) {
 	sent := bearerToken(r)
-	reads, readErr := holdsToken(t.readFile, sent)
-	if reads {
+	isReadToken, readErr := holdsToken(t.readFile, sent)
+	if isReadToken {
 		return readToken, nil
 	}
-	switch administers, err := holdsToken(t.adminFile, sent); {
+	switch isAdminToken, err := holdsToken(t.adminFile, sent); {
 	case err != nil:
 		return noToken, fmt.Errorf("%s: %w", tokenKey, err)
-	case administers:
+	case isAdminToken:
 		return adminToken, nil
 	}
 	if readErr != nil && sent != "" { // The response stays 401, so that the dashboard asks for the token that still works.
@@ -72,7 +73,7 @@ func bearerToken(r *http.Request) string {
 	if !strings.EqualFold(scheme, "Bearer") {
 		return ""
 	}
-	return strings.TrimPrefix(strings.TrimSpace(token), "\uFEFF") // Scripts send the file as it is.
+	return strings.TrimPrefix(strings.TrimSpace(token), "\uFEFF") // Scripts send the file with its byte order mark.
 }
 
 // holdsToken reports whether a file contains the token. The file "" contains none.

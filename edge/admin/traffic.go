@@ -90,7 +90,7 @@ func (c *Client) SortedConnections(ctx context.Context, f group.Filter, by Sort,
 	}
 	q := f.Query()
 	q.Set("sort", string(by))
-	list, _, err := c.patient().connections(ctx, q, limit)
+	list, _, err := c.withSlowTimeout().requestConnections(ctx, q, limit)
 	if err == nil && list.Sort != by {
 		return ConnectionList{}, fmt.Errorf("the mqedge at %s is too old to sort connections: upgrade it", c.addr)
 	}

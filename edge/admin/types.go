@@ -22,44 +22,46 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 )
 
-// The answers are made of the snapshots of the packages that own the state: a field that is added there is in the API. The types here
-// join what several packages know of one thing. Their lists and maps are never nil, since the API promises [] and {} and never null.
+// The API's responses embed the snapshot types of the packages that own the state, so a field that is added there appears in the API. The
+// types here join what several packages know of one thing. Lists and maps that the JSON always includes must not be nil, since the API
+// promises [] and {} instead of null.
 //
-// A type that is embedded must not have a method MarshalJSON: it would be used for the whole.
+// An embedded type must not have a MarshalJSON method, because it would be promoted and encode the whole outer struct.
 
-// Status is the answer of /api/v1/status: all that one screen shows.
+// Status is the response of /api/v1/status: everything that `mqedge status` shows.
 type Status struct {
 	Version      Version         `json:"version"`
-	Host         string          `json:"host"` // the name of the host
+	Host         string          `json:"host"`
 	Limits       limits.Usage    `json:"limits"`
 	Ready        bool            `json:"ready"`
-	Reason       string          `json:"reason"` // why not ready, or what is missing all the same
+	Reason       string          `json:"reason"` // Why Ready is false. If Ready is true, it is a warning or "".
 	Listeners    []Listener      `json:"listeners"`
 	Upstreams    []Upstream      `json:"upstreams"`
 	Members      []gossip.Member `json:"members"`
 	Announced    announce.Status `json:"announced"`
 	Drains       Drains          `json:"drains"`
 	Certificates []Certificate   `json:"certificates"`
-	Reconnecting int             `json:"reconnecting_clients"`    // client ids that reconnect unusually often
-	FailedReload *FailedReload   `json:"failed_reload,omitempty"` // until a reload succeeds
+	Reconnecting int             `json:"reconnecting_clients"`    // How many client ids reconnect unusually often.
+	FailedReload *FailedReload   `json:"failed_reload,omitempty"` // Set until a reload succeeds.
 	Problems     []string        `json:"problems,omitempty"`      // The failures of components, as text. Attention includes them.
 	Attention    []Problem       `json:"attention,omitzero"`      // The list of problems. It is nil only if the edge is too old to have one.
-	Upgrade      *upgrade.Report `json:"upgrade,omitempty"`       // the latest one
-	Time         time.Time       `json:"time"`                    // of the answer
+	Upgrade      *upgrade.Report `json:"upgrade,omitempty"`       // The latest upgrade.
+	Time         time.Time       `json:"time"`
 
-	Successors []container.Process `json:"successors,omitempty"` // They wait in other containers. The first one takes over in an upgrade or a stop.
+	// Successors are the processes in other containers that wait to replace this one. The first takes over in an upgrade or a stop.
+	Successors []container.Process `json:"successors,omitempty"`
 }
 
 // Problem is one entry of /api/v1/problems.
 type Problem = problem.Problem
 
-// Reload is the answer of /api/v1/reload.
+// Reload is the response of /api/v1/reload.
 type Reload struct {
 	Reloaded  bool `json:"reloaded"`
 	Unchanged bool `json:"unchanged,omitempty"` // The configuration equals the previous one. The files that it names were read again.
 
 	Changes  []string `json:"changes,omitempty"`  // One line for each key that differs, without secrets.
-	Warnings []string `json:"warnings,omitempty"` // Those that `mqedge check` prints for the file, and one for each upstream without endpoints.
+	Warnings []string `json:"warnings,omitempty"` // The warnings of `mqedge check`, and one for each upstream without endpoints.
 	Problems []string `json:"problems,omitempty"` // As in the status, just after the reload.
 }
 
@@ -69,10 +71,10 @@ type FailedReload struct {
 	Problems []string  `json:"problems"`
 }
 
-// Drains is the answer of /api/v1/drains.
+// Drains is the response of /api/v1/drains.
 type Drains = maintenance.Drains
 
-// DrainedEndpoint is an endpoint that was drained by hand.
+// DrainedEndpoint is an endpoint that was drained manually.
 type DrainedEndpoint = maintenance.DrainedEndpoint
 
 // Listener returns the listener of this name, or an error that lists the others.
@@ -84,7 +86,7 @@ func (s Status) Listener(name string) (Listener, error) {
 		}
 		names = append(names, l.Name)
 	}
-	return Listener{}, fmt.Errorf("there is no listener %.80q: there are %s", name, known(names))
+	return Listener{}, fmt.Errorf("there is no listener %.80q: there are %s", name, joinOrNone(names))
 }
 
 // Endpoint returns the endpoint of an upstream that has this address.
@@ -108,12 +110,12 @@ func (s Status) HasEndpoint(which string) bool {
 	})
 }
 
-// Version is the answer of /api/v1/version.
+// Version is the response of /api/v1/version.
 type Version struct {
 	Version string    `json:"version"`
-	Commit  string    `json:"commit"` // "" when the build recorded none
+	Commit  string    `json:"commit"` // Empty if the build recorded none.
 	Go      string    `json:"go"`
-	Started time.Time `json:"started"` // when this process did
+	Started time.Time `json:"started"` // When this process started.
 
 	// Older versions report neither of these paths.
 	Program    string `json:"program,omitempty"`     // The file that an upgrade starts. A container has none.
@@ -123,35 +125,35 @@ type Version struct {
 // Listener is one entry of /api/v1/listeners.
 type Listener struct {
 	Name      string   `json:"name"`
-	Addresses []string `json:"addresses"` // as bound: port 0 is resolved
+	Addresses []string `json:"addresses"` // The bound addresses, with the actual port instead of 0.
 	Protocol  string   `json:"protocol"`
 	TLS       bool     `json:"tls"`
 	Upstream  string   `json:"upstream"`
-	Accepts   []string `json:"accepts,omitempty"` // by TLS, although it is insecure
+	Accepts   []string `json:"accepts,omitempty"` // Insecure TLS features that are allowed, such as legacy algorithms.
 
-	MaxConnections int `json:"max_connections"` // 0 = no limit
+	MaxConnections int `json:"max_connections"` // 0 means no limit.
 	proxy.Stats
-	Shares *maintenance.Shares `json:"shares,omitempty"` // of routes that have some
+	Shares *maintenance.Shares `json:"shares,omitempty"` // Changes of the routes' percentages.
 }
 
 // Upstream is one entry of /api/v1/upstreams.
 type Upstream struct {
 	Name      string         `json:"name"`
 	Protocol  string         `json:"protocol"`
-	Accepts   []string       `json:"accepts,omitempty"` // by TLS to endpoints, although it is insecure
+	Accepts   []string       `json:"accepts,omitempty"` // Insecure TLS features that are allowed towards the endpoints.
 	Endpoints []Endpoint     `json:"endpoints"`
-	ExHook    *exhook.Status `json:"exhook,omitempty"` // of an upstream that knows hooks
+	ExHook    *exhook.Status `json:"exhook,omitempty"` // Nil unless the upstream handles EMQX's ExHook calls.
 
-	Delivery *delivery.Result `json:"delivery,omitempty"` // Only an upstream with a delivery check has it.
+	Delivery *delivery.Result `json:"delivery,omitempty"` // Nil unless the upstream has a delivery check.
 
 	// DiscoveryError says why the pods cannot be followed through the Kubernetes API. The endpoints may then be out of date.
 	DiscoveryError string `json:"discovery_error,omitempty"`
 
-	// UnmatchedNodes are EMQX nodes that would get clients without their hooks, because their endpoints are not certain.
+	// UnmatchedNodes are EMQX nodes that lack their hooks but still get clients, because mqedge cannot tell which endpoints are theirs.
 	UnmatchedNodes []hookgate.Unmatched `json:"unmatched_nodes,omitempty"`
 
 	Removed    bool `json:"removed,omitempty"` // It is not in the configuration any more, but still has connections.
-	Rebalances bool `json:"rebalances"`        // endpoints that return get their share of the clients; else only as clients connect again
+	Rebalances bool `json:"rebalances"`        // Load moves automatically to an endpoint that returns to service.
 }
 
 // Endpoint is one address of an Upstream.
@@ -162,8 +164,8 @@ type Endpoint struct {
 	journal.EndpointTotals
 	Absent    string                 `json:"absent,omitempty"`    // Why it is not in the pool any more, although it has connections or is a pod.
 	Failing   bool                   `json:"-"`                   // It is absent because it does not work, and not on purpose.
-	Container string                 `json:"container,omitempty"` // that it is announced to be in
-	Provider  *exhook.ProviderStatus `json:"provider,omitempty"`  // of gRPC calls
+	Container string                 `json:"container,omitempty"` // The container that gossip announces for it.
+	Provider  *exhook.ProviderStatus `json:"provider,omitempty"`  // Nil unless it is a gRPC server, such as a hook server.
 
 	// Announcement is the state in which a live gossip member announces this address: up, down or draining, or else [NotAnnounced]. It is
 	// empty if the upstream does not use gossip, or if the endpoint is not in the pool.
@@ -173,7 +175,7 @@ type Endpoint struct {
 // NotAnnounced is the Announcement of an endpoint that no live member announces.
 const NotAnnounced = "none"
 
-// Responses returns how long the endpoint takes to respond to CONNECT or to calls, and how many of those it has got.
+// Responses returns how long the endpoint takes to respond to CONNECT or to calls, and how many connections or calls it has got.
 func (e *Endpoint) Responses() (seconds float64, total uint64) {
 	if e.Provider != nil {
 		return e.Provider.Seconds, e.Provider.Calls
@@ -184,8 +186,10 @@ func (e *Endpoint) Responses() (seconds float64, total uint64) {
 // Certificate is one entry of /api/v1/certificates.
 type Certificate struct {
 	certs.CertificateStatus
-	Listeners []string `json:"listeners"` // and upstreams that use it
-	Error     string   `json:"error"`     // why a newer file was not taken, or an authority has issued none; the rest describes what is in use
+	Listeners []string `json:"listeners"` // The listeners, and also the upstreams, that use it.
+	// Error says why a changed file was not loaded, or why the CA has issued no certificate. The other fields still describe the certificate
+	// in use.
+	Error string `json:"error"`
 
-	ACME *acme.Status `json:"acme,omitempty"` // of a certificate that an authority issues
+	ACME *acme.Status `json:"acme,omitempty"` // Nil unless the certificate is ordered through ACME.
 }
