@@ -16,17 +16,17 @@ import (
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
-// control records calls, and changes the scene as the real ones would.
+// control records calls, and changes the scene as a real edge would change.
 type control struct {
 	*Scene
-	admin.Control // nil: no test makes the other calls
+	admin.Control // Nil, so the methods that are not implemented below panic.
 }
 
 func (s control) Reload(context.Context) (admin.Reload, error) {
 	return admin.Reload{Reloaded: true}, s.Refusal
 }
 
-// Upgrade begins one whose next states the test decides.
+// Upgrade reports that an upgrade is starting. The test sets the later states with [Scene.Upgraded].
 func (s control) Upgrade(context.Context) error {
 	if s.Refusal == nil {
 		s.Upgraded(upgrade.Report{State: upgrade.Starting})
@@ -49,7 +49,10 @@ func (s control) find(t intent.Target) (change maintenance.Change, err error) {
 		return change, err
 	}
 	for _, e := range state.Endpoints {
-		if t.Node == e.Node && t.Node != "" || t.Host == e.Name && t.Host != "" || balancer.IsOnHost(e.Address, t.Host) || t.Upstream == e.Upstream && t.Endpoint == e.Address {
+		matchesNode := t.Node == e.Node && t.Node != ""
+		matchesName := t.Host == e.Name && t.Host != ""
+		matchesEndpoint := t.Upstream == e.Upstream && t.Endpoint == e.Address
+		if matchesNode || matchesName || balancer.IsOnHost(e.Address, t.Host) || matchesEndpoint {
 			change.Endpoints = append(change.Endpoints, maintenance.Endpoint{Upstream: e.Upstream, Endpoint: e.Address, Name: e.Name})
 		}
 	}
@@ -113,7 +116,7 @@ func (s control) drainedExcept(e maintenance.Endpoint) []admin.DrainedEndpoint {
 }
 
 func (s control) DrainProgress(string) (maintenance.Progress, error) {
-	return get(s.Scene, func() maintenance.Progress { return s.Progress }), nil
+	return getLocked(s.Scene, func() maintenance.Progress { return s.Progress }), nil
 }
 
 func (s control) Rebalance(upstream string, how admin.Drain) (time.Duration, maintenance.Outcome, error) {
@@ -168,7 +171,7 @@ func (s control) Unblock(f group.Filter) error {
 }
 
 func (s control) disconnect(id string) int {
-	return get(s.Scene, func() int {
+	return getLocked(s.Scene, func() int {
 		before := len(s.Clients)
 		s.Clients = slices.DeleteFunc(s.Clients, func(c proxy.Connection) bool { return c.ClientID == id })
 		return before - len(s.Clients)

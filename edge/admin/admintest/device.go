@@ -34,4 +34,4 @@ func (s source) FindDevice(_ context.Context, clientID string, o maintenance.Fin
 	return search
 }
 
-func (s source) OtherEdges() int { return get(s.Scene, func() int { return len(s.Elsewhere) }) }
+func (s source) OtherEdges() int { return getLocked(s.Scene, func() int { return len(s.Elsewhere) }) }

@@ -28,7 +28,6 @@ func BusyAt(now time.Time) *Scene {
 	s.Now.Drains = admin.Drains{On: "all edges", Edges: []string{host, "edge-2"}}
 	s.Now.Drains.Drained = []admin.DrainedEndpoint{{Upstream: "emqx", Endpoint: "10.0.0.14:1883", Name: "node4", Reason: "drained by hand", Connections: 211}}
 	s.Blocks = []admin.Block{{ClientID: "meter-113", Until: now.Add(50 * time.Minute), By: "edge-2"}}
-	s.Now.Drains.Drained = []admin.DrainedEndpoint{{Upstream: "emqx", Endpoint: "10.0.0.14:1883", Name: "node4", Reason: "drained by hand", Connections: 211}}
 	s.Now.Listeners = []admin.Listener{
 		{
 			Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true, Upstream: "emqx", MaxConnections: 100_000,
@@ -157,12 +156,12 @@ func Nodes(now time.Time, nodes, ports, dead int) *Scene {
 			u.Endpoints = append(u.Endpoints, e)
 		}
 	}
-	decided(u.Endpoints)
+	withStates(u.Endpoints)
 	s.Now.Upstreams = []admin.Upstream{u}
 	return s
 }
 
-// Refused returns clients that were not served until that time.
+// Refused returns sample refusals, the latest of them at now.
 func Refused(now time.Time) admin.RefusedList {
 	return admin.RefusedList{Total: 812, Refused: []refused.Entry{
 		{
@@ -182,17 +181,17 @@ func Refused(now time.Time) admin.RefusedList {
 	}}
 }
 
-// Endpoints are those of an upstream that gets no gRPC calls.
+// Endpoints builds the endpoints of an upstream that gets no gRPC calls.
 func Endpoints(status []balancer.EndpointStatus) []admin.Endpoint {
 	all := make([]admin.Endpoint, len(status))
 	for i, s := range status {
 		all[i].EndpointStatus = s
 	}
-	return decided(all)
+	return withStates(all)
 }
 
-// decided gives the endpoints their states, as an edge does.
-func decided(endpoints []admin.Endpoint) []admin.Endpoint {
+// withStates gives the endpoints their states, as an edge does.
+func withStates(endpoints []admin.Endpoint) []admin.Endpoint {
 	for i := range endpoints {
 		endpoints[i].Decide()
 	}
@@ -221,9 +220,10 @@ func UnderMaintenance() *Scene {
 	s.Change("10.0.0.12:1883", func(e *admin.Endpoint) {
 		e.Absent = "withdrawn by its host"
 	})
-	s.Now.Upstreams = append(s.Now.Upstreams, admin.Upstream{Name: "old", Protocol: "mqtt", Removed: true, Endpoints: decided([]admin.Endpoint{
+	absent := withStates([]admin.Endpoint{
 		{EndpointStatus: balancer.EndpointStatus{Address: "10.0.1.1:1883", Connections: 77}, Absent: "its upstream was removed"},
-	})})
+	})
+	s.Now.Upstreams = append(s.Now.Upstreams, admin.Upstream{Name: "old", Protocol: "mqtt", Removed: true, Endpoints: absent})
 	s.Now.Drains.Drained = append(s.Now.Drains.Drained, admin.DrainedEndpoint{Upstream: "emqx", Endpoint: "10.0.0.19:1883", Name: "node9", Reason: "drained by hand", Gone: true})
 	s.Now.Drains.Evictions = []maintenance.Eviction{
 		{Reason: "drained", Upstream: "emqx", Endpoint: "10.0.0.14:1883", Left: 211, Evicted: 40, Remaining: 25, Paused: "emqx refuses most of the moved clients"},

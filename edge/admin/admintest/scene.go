@@ -25,27 +25,27 @@ type Scene struct {
 	ProtectReads  bool   // Set it before the scene is served.
 	ReadTokenFile string // Set it before the scene is served.
 
-	Now        admin.Status
-	List       journal.EventList
-	Samples    journal.History
-	Periods    journal.Day
+	Now        admin.Status      // The current status.
+	List       journal.EventList // The events.
+	Samples    journal.History   // The recent history.
+	Periods    journal.Day       // The latest day's history.
 	Clients    []proxy.Connection
 	NotServed  []refused.Entry
 	Blocks     []admin.Block
-	OtherEdges []maintenance.EdgeKick // Their parts in the kick of a group.
-	NotReady   string                 // the reason
-	Refusal    error                  // of Reload and Upgrade
+	OtherEdges []maintenance.EdgeKick // What the other edges report when a group is kicked.
+	NotReady   string                 // Why the process is not ready, or "".
+	Refusal    error                  // The error that Reload and Upgrade return.
 
 	Unsaved  string               // Why commands are not saved.
 	Emptied  []string             // The upstreams that any drain leaves without an endpoint.
-	Progress maintenance.Progress // Of any drain.
+	Progress maintenance.Progress // The progress of any drain.
 
 	Forecasts []maintenance.EdgeForecast // What each edge, this one first, reports for each endpoint in the dry run of a drain.
 
 	Elsewhere []DevicePart // What the other edges contribute to any search for a device.
 
 	Reconnects reconnect.Tracker // It has its own locks.
-	Devices    device.History    // So has this.
+	Devices    device.History    // It has its own locks.
 
 	mu    sync.Mutex
 	calls []string
@@ -60,16 +60,16 @@ func (s *Scene) Locked(f func()) {
 
 // Calls returns what the process was told to do.
 func (s *Scene) Calls() []string {
-	return get(s, func() []string { return slices.Clone(s.calls) })
+	return getLocked(s, func() []string { return slices.Clone(s.calls) })
 }
 
-// Upgraded is the latest upgrade from now on.
+// Upgraded sets the report of the latest upgrade.
 func (s *Scene) Upgraded(r upgrade.Report) {
 	r.At = time.Now()
 	s.Locked(func() { s.Now.Upgrade = &r })
 }
 
-// Change changes the endpoints with this address.
+// Change changes the endpoints with this address, and recomputes their State.
 func (s *Scene) Change(address string, change func(*admin.Endpoint)) {
 	s.Locked(func() {
 		for _, u := range s.Now.Upstreams {
@@ -95,7 +95,7 @@ func (s *Scene) Happened(level, text string, attributes ...string) {
 	})
 }
 
-func get[T any](s *Scene, f func() T) T {
+func getLocked[T any](s *Scene, f func() T) T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return f()

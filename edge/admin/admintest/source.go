@@ -22,29 +22,29 @@ func (s *Scene) Source() admin.Source { return source{s} }
 type source struct{ *Scene }
 
 func (s source) Listeners() []admin.Listener {
-	return get(s.Scene, func() []admin.Listener { return slices.Clone(s.Now.Listeners) })
+	return getLocked(s.Scene, func() []admin.Listener { return slices.Clone(s.Now.Listeners) })
 }
 
 func (s source) Upstreams() []admin.Upstream {
-	return get(s.Scene, func() []admin.Upstream {
+	return getLocked(s.Scene, func() []admin.Upstream {
 		out := slices.Clone(s.Now.Upstreams)
 		for i := range out {
-			out[i].Endpoints = decided(slices.Clone(out[i].Endpoints))
+			out[i].Endpoints = withStates(slices.Clone(out[i].Endpoints))
 		}
 		return out
 	})
 }
 
 func (s source) Members() []gossip.Member {
-	return get(s.Scene, func() []gossip.Member { return slices.Clone(s.Now.Members) })
+	return getLocked(s.Scene, func() []gossip.Member { return slices.Clone(s.Now.Members) })
 }
 
 func (s source) Certificates() []admin.Certificate {
-	return get(s.Scene, func() []admin.Certificate { return slices.Clone(s.Now.Certificates) })
+	return getLocked(s.Scene, func() []admin.Certificate { return slices.Clone(s.Now.Certificates) })
 }
 
 func (s source) Events(since uint64) journal.EventList {
-	return get(s.Scene, func() journal.EventList {
+	return getLocked(s.Scene, func() journal.EventList {
 		l := s.List
 		l.Events = slices.DeleteFunc(slices.Clone(s.List.Events), func(e journal.Event) bool { return e.ID <= since && since <= l.Last })
 		return l
@@ -52,7 +52,7 @@ func (s source) Events(since uint64) journal.EventList {
 }
 
 func (s source) History(since uint64) journal.History {
-	return get(s.Scene, func() journal.History {
+	return getLocked(s.Scene, func() journal.History {
 		if since == 0 || since > s.Samples.Last {
 			return s.Samples
 		}
@@ -72,31 +72,32 @@ func (s source) History(since uint64) journal.History {
 }
 
 func (s source) Day() journal.Day {
-	return get(s.Scene, func() journal.Day { return s.Periods })
+	return getLocked(s.Scene, func() journal.Day { return s.Periods })
 }
 
 func (s source) FailedReload() *admin.FailedReload {
-	return get(s.Scene, func() *admin.FailedReload { return s.Now.FailedReload })
+	return getLocked(s.Scene, func() *admin.FailedReload { return s.Now.FailedReload })
 }
 
 func (s source) Problems() []admin.Problem {
-	return get(s.Scene, func() []admin.Problem { return slices.Clone(s.Now.Attention) })
+	return getLocked(s.Scene, func() []admin.Problem { return slices.Clone(s.Now.Attention) })
 }
 
+// Failures returns what [admin.Status] calls Problems.
 func (s source) Failures() []string {
-	return get(s.Scene, func() []string { return slices.Clone(s.Now.Problems) })
+	return getLocked(s.Scene, func() []string { return slices.Clone(s.Now.Problems) })
 }
 
 func (s source) Successors() []container.Process {
-	return get(s.Scene, func() []container.Process { return s.Now.Successors })
+	return getLocked(s.Scene, func() []container.Process { return s.Now.Successors })
 }
 
 func (s source) LatestUpgrade() *upgrade.Report {
-	return get(s.Scene, func() *upgrade.Report { return s.Now.Upgrade })
+	return getLocked(s.Scene, func() *upgrade.Report { return s.Now.Upgrade })
 }
 
 func (s source) Connections(f group.Filter, limit int) (int, iter.Seq[proxy.Connection]) {
-	found := get(s.Scene, func() []proxy.Connection { return slices.Clone(s.Scene.Clients) })
+	found := getLocked(s.Scene, func() []proxy.Connection { return slices.Clone(s.Scene.Clients) })
 	found = slices.DeleteFunc(found, func(c proxy.Connection) bool {
 		traits := c.Traits()
 		traits.Unidentified = c.Protocol == "tcp"
@@ -117,26 +118,26 @@ func (s source) Clients() iter.Seq[*group.Client] {
 
 func (s source) Refused(f refused.Filter) []refused.Entry {
 	var h refused.History
-	for _, e := range get(s.Scene, func() []refused.Entry { return slices.Clone(s.NotServed) }) {
+	for _, e := range getLocked(s.Scene, func() []refused.Entry { return slices.Clone(s.NotServed) }) {
 		h.Add(e)
 	}
 	return h.Find(f)
 }
 
 func (s source) Blocked() []admin.Block {
-	return get(s.Scene, func() []admin.Block { return slices.Clone(s.Blocks) })
+	return getLocked(s.Scene, func() []admin.Block { return slices.Clone(s.Blocks) })
 }
 
 func (s source) Drains() admin.Drains {
-	return get(s.Scene, func() admin.Drains { return s.Now.Drains })
+	return getLocked(s.Scene, func() admin.Drains { return s.Now.Drains })
 }
 
 func (s source) Limits() limits.Usage {
-	return get(s.Scene, func() limits.Usage { return s.Now.Limits })
+	return getLocked(s.Scene, func() limits.Usage { return s.Now.Limits })
 }
 
 func (s source) Ready() (bool, string) {
-	why := get(s.Scene, func() string { return s.NotReady })
+	why := getLocked(s.Scene, func() string { return s.NotReady })
 	return why == "", why
 }
 
