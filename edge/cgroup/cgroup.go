@@ -15,7 +15,7 @@ import (
 // Memory is a control group whose memory may be limited. At the limit the kernel
 // kills a process of the group.
 type Memory struct {
-	Limit, Usage, Stat string // files
+	Limit, Usage, Stat string // File paths.
 	keys               statKeys
 }
 
@@ -57,8 +57,8 @@ func newMemory(dir string, v1 bool) Memory {
 
 // Read returns the limit of the group and what counts against it, in bytes, or
 // false if there is no limit. Page cache that the kernel can drop without harm does
-// not count. The text of a program does: the process would stop while the kernel
-// reads it from disk again.
+// not count. Mapped pages, such as the program's code, do count, because the process
+// would stall while the kernel reads them from disk again.
 func (m Memory) Read() (limit, used uint64, ok bool) {
 	limit, ok = readBytes(m.Limit)
 	if !ok {
@@ -155,7 +155,7 @@ func groups(root, controller string) []group {
 			p = v1
 		}
 		for _, dir := range m.levels(p) {
-			out = append(out, group{filepath.Join(root, dir), m.v1})
+			out = append(out, group{dir: filepath.Join(root, dir), v1: m.v1})
 		}
 	}
 	return out
@@ -209,7 +209,7 @@ type mount struct {
 	v1          bool
 }
 
-// parseMounts reads those of /proc/self/mountinfo that may have the controller (proc(5)).
+// parseMounts returns the cgroup mounts in /proc/self/mountinfo that may have the controller (proc(5)).
 func parseMounts(text, controller string) []mount {
 	var out []mount
 	for line := range strings.Lines(text) {
@@ -232,8 +232,7 @@ func (m mount) levels(p string) []string {
 	if p == "" {
 		return nil
 	}
-	// In a container the mount may begin at its own group, while p is still as
-	// the host sees it, or already as the container does.
+	// In a container, the mount may begin at the container's own group. p may then be relative to the host's root or to that group.
 	inside := path.Clean("/" + p)
 	if root := path.Clean("/" + m.root); root != "/" {
 		rest, ok := strings.CutPrefix(inside, root)
