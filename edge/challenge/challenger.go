@@ -26,21 +26,22 @@ type Upstream struct {
 	Pool *balancer.Pool
 	// Send sends one challenge; see [probe.Challenge].
 	Send func(ctx context.Context, addr string) probe.ChallengeResult
-	// Holds says whether a withheld endpoint is used as a last resort.
+	// Holds is the last-resort policy: whether a withheld endpoint gets clients when all other endpoints are down or drained.
 	Holds balancer.Firmness
-	// OnlyOnDemand is for an upstream whose logins the edge does not see, as with protocol tcp. None of its endpoints can become a witness,
-	// so only [Challenger.Send] challenges them.
+	// OnlyOnDemand means that only [Challenger.Send] challenges the endpoints. It is for an upstream whose logins the edge does not see, as
+	// with protocol tcp, because no endpoint can then prove that it admits devices.
 	OnlyOnDemand bool
 }
 
 // upstream is an [Upstream] with its state.
 type upstream struct {
 	Upstream
-	inquiry
+	passwordCheck
 	withheld map[string]string // The reason for each address that the pool excludes. The pool reads it, so it is replaced, never changed.
 }
 
-// Challenger challenges the endpoints of all upstreams, and excludes those that accept every password. It is safe for concurrent use.
+// Challenger finds the endpoints that accept every password, and withholds them: their pools send them no new clients. To challenge an
+// endpoint is to log in there with a wrong password. A Challenger is safe for concurrent use.
 type Challenger struct {
 	log   *slog.Logger
 	wake  chan struct{}
@@ -69,19 +70,19 @@ func (c *Challenger) Configure(upstreams map[string]Upstream) {
 	for name, u := range c.upstreams {
 		if upstreams[name].Pool != u.Pool {
 			earlier[name] = u.findings()
-			u.inquiry = inquiry{}
-			c.apply(name, u)
+			u.passwordCheck = passwordCheck{}
+			c.applyToPool(name, u)
 			delete(c.upstreams, name)
 		}
 	}
 	for name, config := range upstreams {
 		u, kept := c.upstreams[name]
 		if !kept {
-			u = &upstream{inquiry: resume(earlier.findingsFor(name))}
+			u = &upstream{passwordCheck: resumeCheck(earlier.findingsFor(name))}
 		}
 		u.Upstream = config
 		c.upstreams[name] = u
-		c.refresh(name, u)
+		c.syncWithPool(name, u)
 	}
 	c.restored = nil
 	beat.Wake(c.wake)
@@ -93,7 +94,7 @@ func (c *Challenger) Run(ctx context.Context) {
 	defer inFlight.Wait()
 	for {
 		var tick <-chan time.Time
-		if isActive := c.step(ctx, &inFlight); isActive {
+		if isActive := c.startChallenges(ctx, &inFlight); isActive {
 			tick = beat.After(stepEvery)
 		}
 		select {
@@ -105,47 +106,48 @@ func (c *Challenger) Run(ctx context.Context) {
 	}
 }
 
-// step starts the challenges that are due. It returns false if none can become due before the challenger is woken.
-func (c *Challenger) step(ctx context.Context, inFlight *sync.WaitGroup) (isActive bool) {
+// startChallenges starts the challenges that are due. It returns false if none can become due before the challenger is woken.
+func (c *Challenger) startChallenges(ctx context.Context, inFlight *sync.WaitGroup) (isActive bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, u := range c.upstreams {
-		c.refresh(name, u)
-		for _, e := range u.start(time.Now()) {
+		c.syncWithPool(name, u)
+		for _, e := range u.startDue(time.Now()) {
 			send, addr := u.Send, e.status.Address
 			inFlight.Go(func() {
 				c.slots <- struct{}{}
-				result := sendInTime(ctx, send, addr)
+				result := sendWithTimeout(ctx, send, addr)
 				<-c.slots
-				c.record(u, e, result)
+				c.recordResult(u, e, result)
 			})
 		}
 	}
 	return c.hooks.Authenticate && len(c.upstreams) > 0
 }
 
-// refresh gives an inquiry the current endpoints of its pool, and applies the inquiry's state to the pool. c.mu is held.
-func (c *Challenger) refresh(name string, u *upstream) {
+// syncWithPool gives an upstream's password check the current endpoints, and applies the check's decisions to the pool. c.mu is held.
+func (c *Challenger) syncWithPool(name string, u *upstream) {
 	if c.hooks.Authenticate && !u.OnlyOnDemand {
-		u.update(u.Pool.Status().Endpoints)
+		u.setEndpoints(u.Pool.Status().Endpoints)
 	} else {
-		u.inquiry = inquiry{}
+		u.passwordCheck = passwordCheck{}
 	}
-	c.apply(name, u)
+	c.applyToPool(name, u)
 }
 
-// apply tells the pool of an upstream which endpoints to withhold, and which ones need a device's login. c.mu is held.
-func (c *Challenger) apply(name string, u *upstream) {
+// applyToPool tells the pool of an upstream which endpoints to withhold, and which ones need a device's login to prove that they do not
+// refuse everybody. c.mu is held.
+func (c *Challenger) applyToPool(name string, u *upstream) {
 	c.exclude(name, u)
 	u.Pool.WantLogin(u.awaitingLogin())
 }
 
-// record passes a result to the inquiry, and wakes the next step, which applies it. Only the endpoints that an inquiry still has count.
-func (c *Challenger) record(u *upstream, e *endpoint, result probe.ChallengeResult) {
+// recordResult stores a result, and wakes [Challenger.Run] to apply it. It drops the result if the endpoint has been removed meanwhile.
+func (c *Challenger) recordResult(u *upstream, e *endpoint, result probe.ChallengeResult) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if u.endpoints[e.status.Address] == e {
-		u.record(e, result, time.Now())
+		u.recordResult(e, result, time.Now())
 		beat.Wake(c.wake)
 	}
 }
@@ -161,10 +163,10 @@ func (c *Challenger) Send(ctx context.Context, upstream, addr string) probe.Chal
 	}
 	send := u.Send
 	c.mu.Unlock()
-	return sendInTime(ctx, send, addr)
+	return sendWithTimeout(ctx, send, addr)
 }
 
-func sendInTime(ctx context.Context, send func(context.Context, string) probe.ChallengeResult, addr string) probe.ChallengeResult {
+func sendWithTimeout(ctx context.Context, send func(context.Context, string) probe.ChallengeResult, addr string) probe.ChallengeResult {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return send(ctx, addr)

@@ -7,8 +7,8 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 )
 
-// owner is the name of this package's exclusions in a pool. If a report excludes the same endpoint, the pool shows the reason of the
-// owner whose name sorts first. That is hookgate, which can name the EMQX node.
+// owner names this package's exclusions in a pool. It must sort after hookgate's "node_hooks": if both exclude an endpoint, the pool shows
+// the first owner's reason, and hookgate's reason names the EMQX node.
 const owner = "password_challenge"
 
 // Withheld returns why each withheld endpoint is withheld, by upstream and address.
@@ -31,7 +31,8 @@ func (c *Challenger) exclude(name string, u *upstream) {
 		return
 	}
 	u.withheld = reasons
-	u.Pool.Exclude(owner, balancer.Exclusion{Holds: u.Holds, Reason: func(e balancer.Endpoint) string { return reasons[e.Addr] }})
+	lastResortPolicy := u.Holds
+	u.Pool.Exclude(owner, balancer.Exclusion{Holds: lastResortPolicy, Reason: func(e balancer.Endpoint) string { return reasons[e.Addr] }})
 	for addr, reason := range reasons {
 		if before[addr] == "" {
 			c.log.Warn("endpoint is withheld until it refuses a wrong password", "upstream", name, "endpoint", addr,
@@ -45,15 +46,16 @@ func (c *Challenger) exclude(name string, u *upstream) {
 	}
 }
 
-// reasons returns why each withheld endpoint is withheld, by address. The reason names a witness, so that the operator can repeat the test.
-func (q *inquiry) reasons() map[string]string {
-	if !q.any(isWithheld) {
+// reasons returns why each withheld endpoint is withheld, by address. The reason names a witness, an endpoint that provably checks
+// passwords, so that the operator can repeat the test. No endpoint is withheld without a witness.
+func (pc *passwordCheck) reasons() map[string]string {
+	if !pc.any(isWithheld) {
 		return nil
 	}
-	addrs := slices.Sorted(maps.Keys(q.endpoints))
-	witness := addrs[slices.IndexFunc(addrs, func(addr string) bool { return q.endpoints[addr].Witness })]
+	addrs := slices.Sorted(maps.Keys(pc.endpoints))
+	witness := addrs[slices.IndexFunc(addrs, func(addr string) bool { return pc.endpoints[addr].Witness })]
 	reasons := make(map[string]string)
-	for addr, e := range q.endpoints {
+	for addr, e := range pc.endpoints {
 		if e.Withheld {
 			reasons[addr] = "it accepts a wrong password, which " + witness + " refuses"
 		}

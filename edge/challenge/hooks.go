@@ -20,7 +20,7 @@ type Report struct {
 	At      time.Time // When it did that, or else when it loaded them. It is zero if the time of the load is unknown.
 }
 
-// Observe takes the current state of the hooks, and challenges the endpoints if a change calls for that. It does not block.
+// Observe takes the current state of the hooks, and schedules challenges (logins with a wrong password) if needed. It does not block.
 func (c *Challenger) Observe(hooks Hooks) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,11 +1,11 @@
 package challenge
 
-// State has the findings by upstream and address. An upgrade hands it over, so that a withheld endpoint stays withheld, and so that the
-// other endpoints get no further failed login.
+// State has the results of the challenges (logins with a wrong password), by upstream and address. An upgrade hands it over, so that a
+// withheld endpoint stays withheld, and so that the other endpoints get no further failed login.
 type State map[string]map[string]Findings
 
 // findingsFor returns the findings with which an upstream begins. An unknown upstream may have been renamed, so it takes over the withheld
-// endpoints and the witnesses of all upstreams. Its other endpoints are challenged as new ones.
+// endpoints and the witnesses (endpoints that provably check passwords) of all upstreams. Its other endpoints are challenged as new ones.
 func (s State) findingsFor(upstream string) map[string]Findings {
 	if own, known := s[upstream]; known {
 		return own
@@ -39,11 +39,11 @@ func (c *Challenger) Restore(state State) {
 	c.restored = state
 }
 
-// findings returns what is known about the endpoints, by address. It leaves out the endpoints that await a result, so the next inquiry
-// challenges them as new ones.
-func (q *inquiry) findings() map[string]Findings {
+// findings returns what is known about the endpoints, by address. An endpoint that awaits a result is left out, so that it is challenged
+// again as a new one, unless it is withheld or a witness.
+func (pc *passwordCheck) findings() map[string]Findings {
 	all := make(map[string]Findings)
-	for addr, e := range q.endpoints {
+	for addr, e := range pc.endpoints {
 		awaitsResult := e.due || e.inFlight || e.unanswered
 		if e.Withheld || e.Witness || !awaitsResult {
 			all[addr] = e.Findings
@@ -52,12 +52,13 @@ func (q *inquiry) findings() map[string]Findings {
 	return all
 }
 
-// resume returns an inquiry with the findings of an earlier one. A proof that was under way begins again with a new round.
-func resume(findings map[string]Findings) inquiry {
-	q := inquiry{endpoints: make(map[string]*endpoint)}
+// resumeCheck returns a check with the findings of an earlier one. If an endpoint has accepted the wrong password, a witness is needed.
+// The progress towards becoming one is not saved, so all endpoints are then challenged again.
+func resumeCheck(findings map[string]Findings) passwordCheck {
+	pc := passwordCheck{endpoints: make(map[string]*endpoint)}
 	for addr, f := range findings {
-		q.endpoints[addr] = &endpoint{Findings: f}
+		pc.endpoints[addr] = &endpoint{Findings: f}
 	}
-	q.roundOwed = q.any(accepts)
-	return q
+	pc.needsExtraRound = pc.any(accepts)
+	return pc
 }
