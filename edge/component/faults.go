@@ -1,8 +1,9 @@
 package component
 
-// Faults bring about what no configuration can on demand. With them, tests fail a plan at each of its components without having a list of those.
+// Faults is fault injection for tests. It lets a test fail a [Plan], the preparation of a reload, at each component in turn. No
+// configuration could cause all these failures.
 type Faults struct {
-	// ReplaceAll makes a plan replace the running components whatever their settings. Such a plan must be aborted.
+	// ReplaceAll makes a plan replace even the components whose settings are unchanged. Such a plan must end with [Plan.Abort], not Commit.
 	ReplaceAll bool
 	// AfterUse is called when a component has been added to a plan, and [Use] returns its error. It may be nil.
 	AfterUse func(Step) error
@@ -12,7 +13,7 @@ type Faults struct {
 type Step struct {
 	Name     string
 	Fate     Fate
-	HasState bool // It passes something on in an upgrade.
+	HasState bool // The component passes state on in an upgrade.
 }
 
 // Fate is what a plan does with a component.
@@ -24,7 +25,7 @@ const (
 	Replaced Fate = "replaced"
 )
 
-// Inject applies faults to later plans. The zero value ends them.
+// Inject applies faults to later plans. The zero value turns injection off.
 func (s *Set) Inject(f Faults) { s.faults = f }
 
 func (f Faults) afterUse(c *part) error {
@@ -33,7 +34,7 @@ func (f Faults) afterUse(c *part) error {
 	}
 	step := Step{Name: c.name, Fate: New, HasState: c.save != nil}
 	switch {
-	case c.kept != nil:
+	case c.continued != nil:
 		step.Fate = Kept
 	case c.replaced != nil:
 		step.Fate = Replaced

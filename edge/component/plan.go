@@ -8,53 +8,56 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 )
 
-// Spec says how a component is made and run. Name, Open, and either State or Stateless are required.
+// Spec describes a component: a part of the process that a reload keeps, replaces or stops, such as a listening socket. Name, Open, and
+// either State or Stateless are required.
 type Spec[T any] struct {
-	Name string // unique in a plan
+	Name string // Unique in a plan.
 
 	// State declares what the component passes to the next process in an upgrade.
 	State State[T]
-	// Stateless declares that it passes on nothing, and says why nothing is missed.
+	// Stateless is the reason why the component needs to pass on nothing.
 	Stateless string
 
-	// Settings are what cannot change while the component runs: with others it is replaced. They are compared with [reflect.DeepEqual].
+	// Settings cannot change while the component runs. If they differ, by [reflect.DeepEqual], the component is replaced.
 	Settings any
-	// Open makes the component and starts nothing. It is the only function that may fail, so it checks whatever the others rely on. It gets
-	// the component that it replaces, if there is one, which goes on until the commit.
+	// Open creates the component without starting it. Only Open may fail, so it checks whatever the other functions rely on. The replaced
+	// component, if there is one, keeps running until the commit.
 	Open func(replaced T) (T, error)
-	// Configure puts in force what may change. It is called at each commit, the first time before Run.
+	// Configure applies what may change while the component runs. It is called at each commit, the first time before Run.
 	Configure func(T)
-	// Run is the component's life. It returns soon after ctx has ended. It outlives reloads, so it should capture only the values that it needs,
-	// and not the configuration.
+	// Run is the component's goroutine, and must return soon after ctx has ended. It outlives reloads, so it should capture only the values
+	// that it needs, and not the configuration.
 	Run func(ctx context.Context, c T)
-	// Close gives back what Open took, after Run has returned. If the plan is aborted, it gets a component that was never configured, and must
-	// leave the one alone that this was to replace.
+	// Close releases what Open acquired, after Run has returned. If the plan is aborted, Close gets a component that was never configured,
+	// and must not disturb the old component, which keeps running.
 	Close func(T)
 
-	// Linger is for a component that goes on for a while after it was replaced or is not used any more. It is stopped when Linger returns.
+	// Linger delays the stop of a replaced or removed component until Linger returns, for example so that open requests can finish.
 	Linger func(ctx context.Context, c T)
-	// Leave is for a component that has to end something before it stops, unless another one replaces it. A new component of the same name is not opened before
-	// the old one has stopped.
+	// Leave runs instead of Linger if the component is removed and not replaced, for example to leave the gossip cluster. A later plan
+	// waits for the component to stop before it opens one of the same name.
 	Leave func(ctx context.Context, c T)
-	// InUse is for a component that is kept, though no plan uses it, as long as something depends on it. A later plan may use it again.
+	// InUse keeps a removed component running while something depends on it, such as a pool that still has connections. Such a component
+	// is called departed. A later plan may use it again.
 	InUse func(T) bool
-	// Departed adds a component as if an earlier plan had used it and this one did not. It is for what the previous process kept, and requires InUse.
+	// Departed adds the component as already departed, and requires InUse. An example is a listener that the configuration lacks, but whose
+	// connections an upgrade hands over.
 	Departed bool
 }
 
 // Plan is the set of components that a new configuration needs.
 type Plan struct {
 	set     *Set
-	running map[string]*part // of the set, by name
+	running map[string]*part // The set's components, by name.
 	next    []*part
-	planned map[string]*part // of next, by name
+	planned map[string]*part // The components in next, by name.
 	undo    []func()
 }
 
-// Use adds a component to the plan and returns it: the one that runs, or one that was opened.
+// Use adds a component to the plan. It returns the running component if the settings are unchanged, and otherwise opens a new one.
 func Use[T any](p *Plan, s Spec[T]) (T, error) {
 	var c T
-	if err := s.State.check(s.Name, s.Stateless); err != nil {
+	if err := s.State.validate(s.Name, s.Stateless); err != nil {
 		return c, err
 	}
 	if err := s.State.restore(p.set, s.Name, p.set.inherited); err != nil {
@@ -65,8 +68,9 @@ func Use[T any](p *Plan, s Spec[T]) (T, error) {
 	if old != nil {
 		c, _ = old.value.(T)
 	}
-	if old != nil && reflect.DeepEqual(old.settings, s.Settings) && !p.set.faults.ReplaceAll {
-		next.kept, next.cancel, next.ended = old, old.cancel, old.ended
+	unchanged := old != nil && reflect.DeepEqual(old.settings, s.Settings)
+	if unchanged && !p.set.faults.ReplaceAll { // Only tests inject faults.
+		next.continued, next.cancel, next.runDone = old, old.cancel, old.runDone
 	} else {
 		p.set.awaitLeaving(s.Name)
 		var err error
@@ -99,7 +103,7 @@ func Planned[T any](p *Plan, name string) (c T, ok bool) {
 	return c, ok
 }
 
-// Then adds a step between the start of what stands before it in the plan and the start of what comes after it.
+// Then adds a step that Commit runs after starting the components added so far, and before starting the later ones.
 func (p *Plan) Then(step func()) { p.next = append(p.next, &part{configure: step}) }
 
 func bind[T any](f func(T), c T) func() {
@@ -109,7 +113,7 @@ func bind[T any](f func(T), c T) func() {
 	return func() { f(c) }
 }
 
-// bindContext returns nil for nil.
+// bindContext, unlike bind, returns nil if f is nil.
 func bindContext[T any](f func(context.Context, T), c T) func(context.Context) {
 	if f == nil {
 		return nil
@@ -117,7 +121,7 @@ func bindContext[T any](f func(context.Context, T), c T) func(context.Context) {
 	return func(ctx context.Context) { f(ctx, c) }
 }
 
-// Abort closes what was opened for the plan, the last first.
+// Abort closes the components that the plan has opened, in reverse order.
 func (p *Plan) Abort() {
 	for _, f := range slices.Backward(p.undo) {
 		f()
@@ -125,35 +129,36 @@ func (p *Plan) Abort() {
 }
 
 // Commit puts the plan in force. It cannot fail, and the plan must not be used afterwards.
-// Components that are not used any more stop first, so that none of them changes what is configured after that.
+// Components that are not used any more stop first, so that they cannot overwrite what the new components' Configure sets.
 func (p *Plan) Commit() {
 	s, before := p.set, p.set.parts
 	used := make(map[*part]bool)
 	for _, c := range p.next {
-		used[c.kept], used[c.replaced] = true, true
+		used[c.continued], used[c.replaced] = true, true
 	}
 	var departed []*part
 	for _, old := range slices.Backward(before) {
 		switch {
 		case used[old]:
-		case old.inUse != nil && (!old.departed || old.inUse()): // something may just begin to depend on one that departs now
+		case old.inUse != nil && (!old.departed || old.inUse()):
+			// A component that departs now is kept until the next commit even if it is idle, because something may be about to use it.
 			old.departed = true
 			departed = append(departed, old)
 		case old.leave != nil:
-			s.leaving[old.name] = s.retire(old, old.leave)
+			s.leaving[old.name] = s.stopAfter(old, old.leave)
 		default:
-			s.retire(old, old.linger)
+			s.stopAfter(old, old.linger)
 		}
 	}
 	slices.Reverse(departed)
 	s.parts = departed
 	for _, c := range p.next {
 		if c.replaced != nil {
-			s.retire(c.replaced, c.replaced.linger)
+			s.stopAfter(c.replaced, c.replaced.linger)
 		}
 		c.configure()
 		c.start()
-		c.kept, c.replaced, c.configure = nil, nil, nil
+		c.continued, c.replaced, c.configure = nil, nil, nil
 		if c.name != "" {
 			s.parts = append(s.parts, c)
 		}

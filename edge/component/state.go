@@ -10,27 +10,28 @@ import (
 // ErrUndeclared is returned for a component that does not say what becomes of its state in an upgrade.
 var ErrUndeclared = errors.New("a component must set either State or Stateless")
 
-// State declares what a component passes to the next process in an upgrade. [Carry] and [Keep] cover the usual case of one value.
+// State declares what a component passes to the next process in an upgrade. For the usual case of one value, use [Carry] if reloads manage
+// the component through a [Plan], and [Keep] if it is a [Resident], which lives as long as the process.
 type State[T any] struct {
 	// Save adds the state of a component to the handover. An error makes the upgrade fail.
 	Save func(T, *handover.State) error
-	// Restore reads the state of the previous process. For a component of a plan it is called before Open. It may be nil. An error
+	// Restore reads the state of the previous process. For a component of a plan it is called before [Spec].Open. It may be nil. An error
 	// makes the upgrade fail, unless the state is optional.
 	Restore func(*handover.State) error
 
 	optional bool
 }
 
-// Carry declares the state of a component of a plan: save returns it, and the next process decodes it into before, where Open and
-// Configure find it. Without a previous process, and in every later plan, before is left unchanged.
-func Carry[T, S any](before *S, save func(T) S, path ...string) State[T] {
+// Carry declares the state of a component of a plan. The result of save is stored at path in the handover's JSON document. The next process
+// decodes it into *inherited, for the [Spec]'s Open and Configure to read. Only the first plan after an upgrade sets *inherited.
+func Carry[T, S any](inherited *S, save func(T) S, path ...string) State[T] {
 	return State[T]{
 		Save: func(c T, h *handover.State) error { return h.Put(save(c), path...) },
 		Restore: func(h *handover.State) error {
-			var decoded S // An error must not leave a part of the value in before.
+			var decoded S // An error must not leave a partial value in *inherited.
 			found, err := h.Get(&decoded, path...)
 			if found && err == nil {
-				*before = decoded
+				*inherited = decoded
 			}
 			return err
 		},
@@ -60,9 +61,9 @@ func (s State[T]) Optional() State[T] {
 	return s
 }
 
-// check rejects a component that declares nothing, or both state and its absence.
-func (s State[T]) check(name, stateless string) error {
-	if (s.Save == nil) == (stateless == "") {
+// validate requires exactly one of a Save function and a reason for being stateless.
+func (s State[T]) validate(name, statelessReason string) error {
+	if (s.Save == nil) == (statelessReason == "") {
 		return fmt.Errorf("%s: %w", name, ErrUndeclared)
 	}
 	return nil

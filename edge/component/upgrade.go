@@ -14,7 +14,7 @@ type Resident struct {
 
 	// Exactly one of State and Stateless must be set, as in a [Spec]. The state is restored before the first plan.
 	State     State[any]
-	Stateless string
+	Stateless string // The reason why it passes on no state.
 	// Refresh is for state that goes on changing during an upgrade. It is saved and restored a second time when the connections
 	// have been handed over, if both versions and the system support that.
 	Refresh bool
@@ -26,7 +26,7 @@ type Resident struct {
 // Add adds residents. Their states are saved and restored in this order. Call it before [Set.Inherit].
 func (s *Set) Add(residents ...Resident) error {
 	for _, r := range residents {
-		if err := r.State.check(r.Name, r.Stateless); err != nil {
+		if err := r.State.validate(r.Name, r.Stateless); err != nil {
 			return err
 		}
 	}
@@ -37,7 +37,7 @@ func (s *Set) Add(residents ...Resident) error {
 // Residents returns the residents.
 func (s *Set) Residents() []Resident { return slices.Clone(s.residents) }
 
-// Inherit restores the residents from the state of the previous process, and keeps that for the components of the first plan.
+// Inherit restores the residents from the state of the previous process, and keeps h for the components of the first plan.
 func (s *Set) Inherit(h *handover.State) error {
 	for _, r := range s.residents {
 		if err := r.State.restore(s, r.Name, h); err != nil {
@@ -51,7 +51,8 @@ func (s *Set) Inherit(h *handover.State) error {
 // Inherited returns the state of the previous process if this is the first plan after an upgrade, and nil otherwise.
 func (p *Plan) Inherited() *handover.State { return p.set.inherited }
 
-// Save adds the state of all components to h, including departed ones that are still in use. If the upgrade fails, the caller calls [Set.Resume].
+// Save adds the state of all components to h, including those that a reload has removed (departed) but that are still in use. If the
+// upgrade fails, the caller calls [Set.Resume].
 func (s *Set) Save(h *handover.State) error {
 	if err := s.saveResidents(h, false); err != nil {
 		return err
@@ -70,9 +71,9 @@ func (s *Set) Save(h *handover.State) error {
 // SaveAgain adds the state of the residents that have Refresh set.
 func (s *Set) SaveAgain(h *handover.State) error { return s.saveResidents(h, true) }
 
-func (s *Set) saveResidents(h *handover.State, again bool) error {
+func (s *Set) saveResidents(h *handover.State, refreshOnly bool) error {
 	for _, r := range s.residents {
-		if r.State.Save == nil || again && !r.Refresh {
+		if r.State.Save == nil || refreshOnly && !r.Refresh {
 			continue
 		}
 		if err := r.State.Save(r.Value, h); err != nil {
