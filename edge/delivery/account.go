@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// maxWitnesses limits the nodes at which the account is tried after one refusal. One is not enough, because it may be full.
+	// maxWitnesses limits the nodes at which the account is tried after one refusal. One is not enough, because that node may be full.
 	maxWitnesses = 3
 	// witnessTime limits each of these logins. It allows for a slow user database.
 	witnessTime = 10 * time.Second
 )
 
-// worksElsewhere reports whether another node accepts the account that the node of a link has refused. The open connections cannot show
-// that, because EMQX keeps them when their password is changed.
+// worksElsewhere reports whether another node accepts the account that was refused on a link (the check's connection to one node). If so,
+// the refusing node is to blame. The open connections cannot show that, because EMQX keeps them when their password is changed.
 func (c *Check) worksElsewhere(ctx context.Context, refusing *link) bool {
 	return slices.ContainsFunc(c.witnesses(refusing), func(address string) bool { return c.worksAt(ctx, address) })
 }
@@ -25,7 +25,7 @@ func (c *Check) witnesses(refusing *link) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var passing, others []string
-	for _, l := range c.slots {
+	for _, l := range c.linkByIndex {
 		if l == nil || l == refusing {
 			continue
 		}
@@ -44,7 +44,7 @@ func (c *Check) witnesses(refusing *link) []string {
 	return all[:min(len(all), maxWitnesses)]
 }
 
-// worksAt reports whether a new connection can do all that a link does: log in, subscribe, and hear itself.
+// worksAt reports whether a new connection can do all that a link does: log in, subscribe, and receive its own message.
 func (c *Check) worksAt(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, witnessTime)
 	defer cancel()
@@ -56,7 +56,7 @@ func (c *Check) worksAt(ctx context.Context, address string) bool {
 		return false
 	}
 	defer client.Close()
-	c.loggedIn(address)
+	c.onLogin(address)
 	defer context.AfterFunc(ctx, client.Interrupt)()
 	client.Publish(own, address)
 	for {

@@ -30,43 +30,49 @@ type Options struct {
 type Config struct {
 	Account
 	Dialer dial.Dialer
-	Gate   *probe.Gate // It limits the failed logins of a single check. A check that keeps running has none.
+	Gate   *probe.Gate // Limits the failed logins of [Check.Once]. It is nil for a check that keeps running.
 	Policy Policy
 	// Known returns the endpoints of the upstream, including those that are down or not ready.
 	Known func() []balancer.Endpoint
-	// Pool is the pool of the upstream. Followers are the pools of other upstreams, in which the same nodes are withheld.
+	// Pool is the pool of the upstream. Followers are the pools of MQTT upstreams without a check of their own. A withheld node is withheld
+	// in all of them, but a node that the check does not know yet is withheld only in Pool.
 	Pool      *balancer.Pool
 	Followers []*balancer.Pool
 }
 
-// Account says how the check uses a node. The check connects again when it changes.
+// Account is the check's MQTT login and topic. When the Account changes, the check reconnects to all nodes.
 type Account struct {
 	Username, Password string
 	Topic              string // The first levels of the topics.
 	WebSocket          bool
 }
 
-// Check is the delivery check of an upstream. It is safe for concurrent use.
+// Check is the delivery check of an upstream: it finds nodes that are cut off from their cluster. It keeps a link (an MQTT connection) to
+// each node, publishes test messages once per round, and records on which links they arrive. It withholds failing nodes from new clients
+// by setting a [balancer.Exclusion] on the pools. It is safe for concurrent use.
 type Check struct {
 	o      Options
 	name   string // The level of the topics that keeps the messages of different checks apart.
 	result atomic.Pointer[Result]
-	logins atomic.Uint64 // It gives each [Connection] its number.
+	logins atomic.Uint64 // Counts the links' logins, to number each [Connection].
 
-	mu     sync.Mutex
-	config Config
-	series string // See [Connection].
-	nodes  []node
-	links  map[string]*link
-	slots  []*link // The same links. A slot is nil if it is free.
-	rounds rounds
-	judge  judge
+	mu               sync.Mutex
+	config           Config
+	connectionSeries string // A random id. It changes with the account, so that reconnecting is not mistaken for a node's restart.
+	nodes            []node
+	links            map[string]*link
+	linkByIndex      []*link // The same links, by link.index. A free index holds nil.
+	rounds           rounds
+	judge            judge
 }
 
 // New returns a check that needs [Check.Configure] before it can run.
 func New(o Options) *Check {
 	o.Interval = cmp.Or(o.Interval, time.Second)
-	c := &Check{o: o, name: probe.RandomName(), series: probe.RandomName(), links: make(map[string]*link), judge: judge{nodes: make(map[string]*Judgement)}}
+	c := &Check{
+		o: o, name: probe.RandomName(), connectionSeries: probe.RandomName(),
+		links: make(map[string]*link), judge: judge{nodes: make(map[string]*Judgement)},
+	}
 	for name, j := range o.Before {
 		c.judge.nodes[name] = &j
 	}
@@ -74,22 +80,23 @@ func New(o Options) *Check {
 	return c
 }
 
-// Configure replaces the configuration, and returns when the pools have their exclusions. Verdicts and connections are kept.
+// Configure replaces the configuration, and updates the pools' exclusions before it returns. Verdicts are kept, and so are connections
+// unless the account has changed.
 func (c *Check) Configure(config Config) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.config.Followers {
 		if !slices.Contains(config.Followers, p) {
-			p.Exclude(c.owner(), balancer.Exclusion{})
+			c.liftExclusion(p)
 		}
 	}
 	if config.Account != c.config.Account {
 		c.dropLinks(func(*link) bool { return true })
-		c.series = probe.RandomName()
+		c.connectionSeries = probe.RandomName()
 	}
 	c.config = config
-	c.findNodes()
-	c.apply()
+	c.refreshNodes()
+	c.applyVerdicts()
 }
 
 // Run checks the nodes until ctx ends. The exclusions stay until [Check.Close].
@@ -111,9 +118,11 @@ func (c *Check) Close() {
 		return
 	}
 	for _, p := range c.pools() {
-		p.Exclude(c.owner(), balancer.Exclusion{})
+		c.liftExclusion(p)
 	}
 }
+
+func (c *Check) liftExclusion(p *balancer.Pool) { p.Exclude(c.exclusionOwner(), balancer.Exclusion{}) }
 
 // Result returns the latest result.
 func (c *Check) Result() *Result { return c.result.Load() }
@@ -121,7 +130,7 @@ func (c *Check) Result() *Result { return c.result.Load() }
 // Problem returns what an operator has to attend to, or nil.
 func (c *Check) Problem() error { return c.Result().problem() }
 
-// Judgements returns the verdicts for [Options].Before of the next process.
+// Judgements returns each node's verdict and history, for [Options].Before of the next process.
 func (c *Check) Judgements() map[string]Judgement {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -161,22 +170,24 @@ func (c *Check) beginRound(ctx context.Context, links *sync.WaitGroup) {
 func (c *Check) endRound() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.findNodes()
+	c.refreshNodes()
 	seen := make(map[string]observation)
 	for _, n := range c.nodes {
 		seen[n.name] = observation{}
 		if l := c.links[n.name]; l != nil {
-			seen[n.name] = l.take(c.slots)
+			seen[n.name] = l.takeObservation(c.linkByIndex)
 		}
 	}
 	c.rounds.end(seen)
-	c.judge.round(&c.rounds, seen)
-	c.apply()
+	c.judge.updateVerdicts(&c.rounds, seen)
+	c.applyVerdicts()
 }
 
-// findNodes updates the nodes from the endpoints of the upstream. It drops the link to a node that is gone or has another address, and takes
-// the latter as a restart. It needs c.mu, as do the following methods.
-func (c *Check) findNodes() {
+// The methods from here to probeNode need c.mu.
+
+// refreshNodes updates the nodes from the endpoints of the upstream. It drops the link to a node that is gone or has a new address. A new
+// address counts as a restart.
+func (c *Check) refreshNodes() {
 	c.nodes = nodesOf(c.config.Known())
 	byName := make(map[string]node)
 	for _, n := range c.nodes {
@@ -187,36 +198,37 @@ func (c *Check) findNodes() {
 		n, known := byName[l.node]
 		hasNewAddress := known && !slices.Contains(n.addresses, l.addresses[0])
 		if hasNewAddress {
-			c.judge.restarted(l.node)
+			c.judge.markRestarted(l.node)
 		}
 		return !known || hasNewAddress
 	})
 }
 
-// publish sends the messages of a round. If hub is nil, it tests all pairs of nodes, and otherwise only those with the hub.
+// publish sends the test messages of a round. If hub is nil, every node publishes to all. Otherwise only the hub does, and the others
+// publish to the hub, which saves messages in a large cluster; see [rounds].
 func (c *Check) publish(hub *link) {
 	t := c.topics()
 	for _, l := range c.links {
 		if hub == nil || l == hub {
-			l.publish(t.toAll(l.slot))
+			l.publish(t.toAll(l.index))
 		} else {
-			l.publish(t.toOne(l.slot, hub.slot))
+			l.publish(t.toOne(l.index, hub.index))
 		}
 	}
 }
 
-// startLink connects to a node in the first free slot. If it has to add a slot, the other links subscribe to the topics of that slot.
+// startLink connects to a node, and gives the link the first free index. If that index is new, the other links subscribe to its topics.
 func (c *Check) startLink(ctx context.Context, links *sync.WaitGroup, n node) {
-	if !slices.Contains(c.slots, nil) {
-		c.slots = append(c.slots, nil)
+	if !slices.Contains(c.linkByIndex, nil) {
+		c.linkByIndex = append(c.linkByIndex, nil)
 		for _, other := range c.links {
 			other.subscribe(c.topics())
 		}
 	}
-	l := &link{node: n.name, addresses: n.addresses, slot: slices.Index(c.slots, nil), minPause: c.o.Interval / 2, check: c}
+	l := &link{node: n.name, addresses: n.addresses, index: slices.Index(c.linkByIndex, nil), minPause: c.o.Interval / 2, check: c}
 	ctx, l.stop = context.WithCancel(ctx)
 	c.links[n.name] = l
-	c.slots[l.slot] = l
+	c.linkByIndex[l.index] = l
 	links.Go(func() { l.run(ctx) })
 }
 
@@ -225,33 +237,33 @@ func (c *Check) dropLinks(drop func(*link) bool) {
 		if drop(l) {
 			l.stop()
 			delete(c.links, name)
-			c.slots[l.slot] = nil
+			c.linkByIndex[l.index] = nil
 		}
 	}
 }
 
-// hasDropped reports whether a link is no longer that of its node. Its goroutine may still be running.
+// hasDropped reports whether dropLinks has removed l. The link's goroutine may still be running.
 func (c *Check) hasDropped(l *link) bool { return c.links[l.node] != l }
 
 func (c *Check) topics() topics {
-	return topics{prefix: c.config.Topic + "/" + c.name + "/", slots: len(c.slots)}
+	return topics{prefix: c.config.Topic + "/" + c.name + "/", links: len(c.linkByIndex)}
 }
 
-func (c *Check) owner() string { return "delivery " + c.o.Upstream }
+func (c *Check) exclusionOwner() string { return "delivery " + c.o.Upstream }
 
 func (c *Check) pools() []*balancer.Pool {
 	return append([]*balancer.Pool{c.config.Pool}, c.config.Followers...)
 }
 
-// apply publishes a new result, and puts it in force.
-func (c *Check) apply() {
+// applyVerdicts stores a new [Result], and updates the pools' exclusions from it.
+func (c *Check) applyVerdicts() {
 	r := newResult(c.o.Upstream, &c.config, c.nodes, c.judge.nodes)
 	before := c.result.Swap(r)
-	c.config.Pool.Exclude(c.owner(), balancer.Exclusion{Reason: r.exclusion})
+	c.config.Pool.Exclude(c.exclusionOwner(), balancer.Exclusion{Reason: r.reasonInOwnPool})
 	for _, p := range c.config.Followers {
-		p.Exclude(c.owner(), balancer.Exclusion{Reason: r.exclusionOfKnown})
+		p.Exclude(c.exclusionOwner(), balancer.Exclusion{Reason: r.reasonIfWithheld})
 	}
-	c.recheckEndpoints(before, r)
+	c.probeStoppedOrStarted(before, r)
 	r.logChanges(before, c.o.Log)
 	if r.changesExclusions(before) {
 		c.notifyChanged()
@@ -264,24 +276,26 @@ func (c *Check) notifyChanged() {
 	}
 }
 
-// recheckEndpoints makes the pools probe the endpoints of each node that has stopped or started. While a node is withheld, no client's
+// probeStoppedOrStarted makes the pools probe the endpoints of each node that has stopped or started. While a node is withheld, no client's
 // connection would show that.
-func (c *Check) recheckEndpoints(before, now *Result) {
+func (c *Check) probeStoppedOrStarted(before, now *Result) {
 	for _, n := range now.Nodes {
 		was, _ := before.node(n.Name)
 		isDown := n.Verdict == Down
 		wasDown := was.Verdict == Down
 		if isDown != wasDown {
-			c.recheck(n.Name)
+			c.probeNode(n.Name)
 		}
 	}
 }
 
-func (c *Check) recheck(node string) {
+func (c *Check) probeNode(node string) {
 	for _, p := range c.pools() {
 		p.Recheck(func(e balancer.Endpoint) bool { return nameOf(e.Node, e.Addr) == node })
 	}
 }
+
+// The remaining methods lock c.mu themselves.
 
 // login returns how the check connects now, without subscriptions.
 func (c *Check) login() (probe.Login, topics) {
@@ -298,8 +312,9 @@ func (c *Check) login() (probe.Login, topics) {
 	}, c.topics()
 }
 
-// loggedIn tells the pools that an address has accepted the check's login. They may report a change, so c.mu is not held meanwhile.
-func (c *Check) loggedIn(address string) {
+// onLogin tells the pools that an address has accepted the check's login. A pool may then call its OnChange callback, which expects that
+// no lock is held.
+func (c *Check) onLogin(address string) {
 	c.mu.Lock()
 	pools := c.pools()
 	c.mu.Unlock()
@@ -308,26 +323,26 @@ func (c *Check) loggedIn(address string) {
 	}
 }
 
-// opened is called when a link has a new connection. It tests the node at once, so that the node does not wait another round for its clients.
-func (c *Check) opened(l *link) {
+// onConnected tests a link's new connection at once, so that the node does not wait another round for its clients.
+func (c *Check) onConnected(l *link) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.hasDropped(l) {
 		return
 	}
 	l.subscribe(c.topics()) // Nodes may have appeared during its login.
-	c.publish(l)
+	c.publish(l)            // With l as the hub, messages go both ways between l and every other link.
 }
 
-// lost is called at the end of a connection on which the node has heard itself. It withholds the node at once, because its clients are
-// reconnecting now, and the node may come back without its cluster.
-func (c *Check) lost(l *link) {
+// onConnectionLost treats the end of a working connection as a restart. (One that never received its own test message is just a failed
+// attempt.) It withholds the node at once, because the node's clients are reconnecting now, and the node may come back without its cluster.
+func (c *Check) onConnectionLost(l *link) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.hasDropped(l) {
 		return
 	}
-	c.judge.restarted(l.node)
-	c.apply()
-	c.recheck(l.node) // Probes that began only at the end of the round could miss a quick restart.
+	c.judge.markRestarted(l.node)
+	c.applyVerdicts()
+	c.probeNode(l.node) // Probes that began only at the end of the round could miss a quick restart.
 }

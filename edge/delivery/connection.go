@@ -1,6 +1,6 @@
 package delivery
 
-// Connection identifies a connection of a check to a node. A node that restarts ends it, so a new one is evidence of a restart.
+// Connection identifies a connection of a check to a node. A new connection is evidence that the node has restarted.
 type Connection struct {
 	// Series changes when the check reconnects for a reason of its own: in a new process, or with another account.
 	Series string `json:"series"`
@@ -21,7 +21,7 @@ type NodeState struct {
 func (c *Check) StateOf(node, address string) (state NodeState, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	state = NodeState{Verdict: Waiting, Connection: Connection{Series: c.series}}
+	state = NodeState{Verdict: Waiting, Connection: Connection{Series: c.connectionSeries}}
 	result := c.Result()
 	n, known := result.node(nameOf(node, address))
 	if !known {

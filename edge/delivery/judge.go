@@ -10,13 +10,15 @@ import (
 const (
 	// verdictRounds is how many rounds in a row must agree before a verdict changes.
 	verdictRounds = 3
-	// maxStalledRounds is how long verdicts are kept while logins stall. In a partition they do so for EMQX's net_ticktime of 120 s.
+	// maxStalledRounds is how long verdicts are kept while logins stall. A round lasts a second by default, and in a partition logins
+	// stall for EMQX's net_ticktime of 120 s.
 	maxStalledRounds = 180
-	// maxNamed limits the other nodes that a reason lists.
-	maxNamed = 5
+	// maxNodesInReason limits the other nodes that a reason lists.
+	maxNodesInReason = 5
 )
 
-// Verdict is what the check knows about a node. The values are part of the API, of a metric and of the handover.
+// Verdict is the check's conclusion about a node. Node A "hears" node B if a test message published on B arrives on the check's connection
+// to A. The values are part of the API, of a metric and of the handover.
 type Verdict string
 
 const (
@@ -32,14 +34,17 @@ const (
 type Judgement struct {
 	Verdict Verdict `json:"verdict"`
 	Reason  string  `json:"reason,omitempty"`
-	// Heard is set once the node has passed, until it may have restarted.
+	// Heard means "has passed since it started". It is cleared when the node may have restarted.
 	Heard bool `json:"heard,omitempty"`
-	// Returned is set if the node has not been heard since this edge saw it appear or lost its connection.
+	// Returned means "is presumably starting, or about to": this edge has seen it appear, go down or drop the check's connection, and
+	// it has not passed since.
 	Returned bool `json:"returned,omitempty"`
 
-	latest  Verdict // What the latest round has found.
-	rounds  int     // How many rounds in a row have found that.
-	excused bool    // It refuses the check, but the account is to blame. The next process finds that out in its first round.
+	lastFinding Verdict
+	streak      int // How many rounds in a row have found lastFinding.
+	// The node refuses the check's MQTT account, and no other node accepts it, so the node is not to blame. This is not handed over,
+	// because the next process finds it out in its first round.
+	accountAtFault bool
 }
 
 // finding is what one round says about a node.
@@ -47,14 +52,14 @@ type finding struct {
 	verdict Verdict
 	reason  string
 
-	certain   bool // It needs no confirmation by further rounds.
-	witnessed bool // The node passes, and another one has heard it.
+	conclusive    bool // It needs no confirmation by further rounds.
+	heardByOthers bool // The node passes, and another one has heard it.
 }
 
-// judge gives the verdicts.
+// judge turns the observations of each round into a verdict for each node.
 type judge struct {
-	nodes   map[string]*Judgement
-	stalled int // The rounds in a row without a majority in which a login was outstanding.
+	nodes         map[string]*Judgement
+	stalledRounds int // The rounds in a row without a majority in which a login was outstanding.
 }
 
 // setNodes adds and removes nodes. A node that is added later than the first ones has appeared while this edge was watching.
@@ -68,23 +73,25 @@ func (j *judge) setNodes(names []string) {
 	}
 }
 
-// restarted forgets what is known about a node.
-func (j *judge) restarted(name string) { *j.nodes[name] = Judgement{Verdict: Waiting, Returned: true} }
+// markRestarted forgets what is known about a node.
+func (j *judge) markRestarted(name string) {
+	*j.nodes[name] = Judgement{Verdict: Waiting, Returned: true}
+}
 
-// round updates the verdicts after a round. seen has the observations of all nodes.
-func (j *judge) round(r *rounds, seen map[string]observation) {
+// updateVerdicts is called after each round. seen has the observations of all nodes.
+func (j *judge) updateVerdicts(r *rounds, seen map[string]observation) {
 	// A node can be checked only if it hears its own messages.
 	checked := slices.DeleteFunc(slices.Sorted(maps.Keys(seen)), func(name string) bool { return !r.hearsItself(name) })
 	majority := r.majority(checked, len(seen))
 	if majority == nil && hasOutstandingLogin(seen) {
-		j.stalled++
+		j.stalledRounds++
 	} else {
-		j.stalled = 0
+		j.stalledRounds = 0
 	}
 	for name, o := range seen {
 		node := j.nodes[name]
-		node.excused = o.excused
-		found := find(r, name, o, checked, majority)
+		node.accountAtFault = o.accountAtFault
+		found := findingFor(r, name, o, checked, majority)
 		if !j.ignores(found, node) {
 			node.update(found)
 		}
@@ -93,60 +100,62 @@ func (j *judge) round(r *rounds, seen map[string]observation) {
 
 func hasOutstandingLogin(seen map[string]observation) bool {
 	for _, o := range seen {
-		if o.contact == loggingIn {
+		if o.state == loggingIn {
 			return true
 		}
 	}
 	return false
 }
 
-// ignores reports whether a node keeps its verdict in spite of a finding. A missing majority means nothing while this edge cannot log in, as
-// after an upgrade during a partition. So for up to maxStalledRounds, only a certain finding changes a verdict that rests on messages.
+// ignores reports whether a node keeps its verdict in spite of a finding. After an upgrade the check must log in again, and during a
+// partition those logins hang. The majority then only seems to be missing. So for up to maxStalledRounds, only a conclusive finding changes
+// a verdict that rests on messages.
 func (j *judge) ignores(f finding, node *Judgement) bool {
-	loginsStall := j.stalled > 0 && j.stalled <= maxStalledRounds
+	loginsStall := j.stalledRounds > 0 && j.stalledRounds <= maxStalledRounds
 	restsOnMessages := node.Verdict == Passes || node.Verdict == Outside || node.Verdict == Split
-	return loginsStall && restsOnMessages && !f.certain
+	return loginsStall && restsOnMessages && !f.conclusive
 }
 
-// find returns what the latest round says about a node. checked are the nodes that hear themselves, and majority is nil if there is none.
+// findingFor returns what the latest round says about a node. checked are the nodes that hear themselves. majority is nil if there is none.
 //
-// A node that can be checked is outside if it lacks a link to a node of the majority. It is split if it does not belong to a majority and lacks
-// a link to another checked node. Otherwise it passes.
-func find(r *rounds, name string, o observation, checked, majority []string) finding {
+// A checked node is outside if messages are lost between it and a node of the majority. It is split if it does not belong to a majority,
+// and messages are lost between it and another checked node. Otherwise it passes.
+func findingFor(r *rounds, name string, o observation, checked, majority []string) finding {
 	switch {
-	case o.contact == unreachable:
-		return finding{verdict: Down, reason: o.err.Error(), certain: true}
-	case o.contact == refused:
-		return finding{verdict: Unchecked, reason: o.err.Error(), certain: true}
-	case o.contact == loggingIn:
+	case o.state == unreachable:
+		return finding{verdict: Down, reason: o.err.Error(), conclusive: true}
+	case o.state == refused:
+		return finding{verdict: Unchecked, reason: o.err.Error(), conclusive: true}
+	case o.state == loggingIn:
 		return finding{verdict: Unchecked, reason: "it does not answer the login"}
 	case !r.hearsItself(name):
 		return finding{verdict: Unchecked, reason: "it does not deliver its own message"}
 	}
-	if cutOff := r.unlinked(name, majority); len(cutOff) > 0 {
-		return finding{verdict: Outside, reason: describe(r, name, cutOff)}
+	if cutOff := r.cutOffFrom(name, majority); len(cutOff) > 0 {
+		return finding{verdict: Outside, reason: describeLoss(r, name, cutOff)}
 	}
 	inMajority := slices.Contains(majority, name)
-	if cutOff := r.unlinked(name, checked); len(cutOff) > 0 && !inMajority {
-		return finding{verdict: Split, reason: describe(r, name, cutOff)}
+	if cutOff := r.cutOffFrom(name, checked); len(cutOff) > 0 && !inMajority {
+		return finding{verdict: Split, reason: describeLoss(r, name, cutOff)}
 	}
-	return finding{verdict: Passes, witnessed: len(checked) > 1}
+	return finding{verdict: Passes, heardByOthers: len(checked) > 1}
 }
 
-// update applies the finding of a round. It becomes the verdict if it is certain, if verdictRounds rounds in a row agree, or if another node has
-// heard this one for the first time. Until then the old verdict stays, unless it is plainly out of date: then the node is waiting.
+// update applies the finding of a round. It becomes the verdict if it is conclusive, if verdictRounds rounds in a row agree, or if another
+// node has heard this one for the first time. Until then the old verdict stays, unless it is plainly out of date: then the node is waiting.
 func (n *Judgement) update(f finding) {
 	n.countRound(f.verdict)
 
-	confirmed := f.certain || n.rounds >= verdictRounds
-	firstHeard := f.witnessed && !n.Heard
-	noLongerDown := n.Verdict == Down // If it still is, the finding is certain.
-	noLongerUnchecked := n.Verdict == Unchecked && f.verdict != Unchecked && !n.Heard
+	confirmed := f.conclusive || n.streak >= verdictRounds
+	hasPassedBefore := n.Heard
+	firstPass := f.heardByOthers && !hasPassedBefore
+	wasDown := n.Verdict == Down
+	noLongerUnchecked := n.Verdict == Unchecked && f.verdict != Unchecked && !hasPassedBefore
 	switch {
-	case confirmed, firstHeard:
+	case confirmed, firstPass:
 		n.Verdict = f.verdict
 		n.Reason = f.reason
-	case noLongerDown, noLongerUnchecked:
+	case wasDown, noLongerUnchecked: // A node that is still down has a conclusive finding.
 		n.Verdict = Waiting
 		n.Reason = ""
 	}
@@ -163,17 +172,18 @@ func (n *Judgement) update(f finding) {
 
 // countRound counts the rounds in a row that have found the same verdict.
 func (n *Judgement) countRound(found Verdict) {
-	// A small round cannot tell whether the hub or the other node is outside, so the full round after it continues its count.
-	settlesSmallRound := found == Outside && n.latest == Split && n.rounds <= 1
-	if found != n.latest && !settlesSmallRound {
-		n.rounds = 0
+	// In a large cluster, a "small" round tests only the pairs that include one node; see [rounds]. It cannot tell which node of a failing
+	// pair is outside, so it finds Split. If the next round, which tests all pairs, finds Outside, the count continues.
+	confirmsSmallRound := found == Outside && n.lastFinding == Split && n.streak <= 1
+	if found != n.lastFinding && !confirmsSmallRound {
+		n.streak = 0
 	}
-	n.latest = found
-	n.rounds++
+	n.lastFinding = found
+	n.streak++
 }
 
-// describe says which messages between a node and others are lost.
-func describe(r *rounds, name string, others []string) string {
+// describeLoss says which messages between a node and others are lost.
+func describeLoss(r *rounds, name string, others []string) string {
 	someMissIt := slices.ContainsFunc(others, func(other string) bool { return !r.heard[pair{from: name, to: other}] })
 	itMissesSome := slices.ContainsFunc(others, func(other string) bool { return !r.heard[pair{from: other, to: name}] })
 	format := "messages between it and %s are lost"
@@ -183,9 +193,9 @@ func describe(r *rounds, name string, others []string) string {
 	case !itMissesSome:
 		format = "its messages do not reach %s"
 	}
-	list := strings.Join(others[:min(len(others), maxNamed)], ", ")
-	if len(others) > maxNamed {
-		list += fmt.Sprintf(" and %d more", len(others)-maxNamed)
+	list := strings.Join(others[:min(len(others), maxNodesInReason)], ", ")
+	if len(others) > maxNodesInReason {
+		list += fmt.Sprintf(" and %d more", len(others)-maxNodesInReason)
 	}
 	return fmt.Sprintf(format, list)
 }

@@ -16,21 +16,21 @@ import (
 
 // model plays rounds without connections. Its nodes are called 1, 2, and so on.
 type model struct {
-	t        *testing.T
-	config   Config
-	names    []string
-	contacts map[string]contact // Of the nodes whose contact is not open.
-	loses    func(from, to string) bool
-	rounds   rounds
-	judge    judge
-	result   *Result
+	t      *testing.T
+	config Config
+	names  []string
+	states map[string]connState // Of the nodes whose state is not open.
+	loses  func(from, to string) bool
+	rounds rounds
+	judge  judge
+	result *Result
 
 	delivered int // In the latest round.
 }
 
 func newModel(t *testing.T, nodes int) *model {
 	m := &model{
-		t: t, config: Config{Policy: Close, Pool: balancer.New("emqx", balancer.Options{})}, contacts: make(map[string]contact),
+		t: t, config: Config{Policy: Close, Pool: balancer.New("emqx", balancer.Options{})}, states: make(map[string]connState),
 		loses: isolating(), judge: judge{nodes: make(map[string]*Judgement)},
 	}
 	m.resize(nodes)
@@ -71,13 +71,13 @@ func (m *model) play(rounds int) {
 		m.delivered = 0
 		seen := make(map[string]observation)
 		for _, to := range m.names {
-			o := observation{contact: open, heard: make(map[string]bool)}
-			if c, found := m.contacts[to]; found {
-				o.contact, o.err = c, errors.New("failed")
+			o := observation{state: open, heard: make(map[string]bool)}
+			if c, found := m.states[to]; found {
+				o.state, o.err = c, errors.New("failed")
 			}
 			for _, from := range m.names {
-				_, absent := m.contacts[from]
-				if hub := m.rounds.hub; o.contact == open && !absent && (hub == "" || hub == from || hub == to) && !m.loses(from, to) {
+				_, absent := m.states[from]
+				if hub := m.rounds.hub; o.state == open && !absent && (hub == "" || hub == from || hub == to) && !m.loses(from, to) {
 					o.heard[from] = true
 					m.delivered++
 				}
@@ -85,17 +85,17 @@ func (m *model) play(rounds int) {
 			seen[to] = o
 		}
 		m.rounds.end(seen)
-		m.judge.round(&m.rounds, seen)
+		m.judge.updateVerdicts(&m.rounds, seen)
 		m.result = newResult("emqx", &m.config, nodesOf(m.config.Known()), m.judge.nodes)
 	}
 }
 
 // restart lets a node be down for a round.
 func (m *model) restart(name string) {
-	m.judge.restarted(name)
-	m.contacts[name] = unreachable
+	m.judge.markRestarted(name)
+	m.states[name] = unreachable
 	m.play(1)
-	delete(m.contacts, name)
+	delete(m.states, name)
 }
 
 // want checks the nodes that do not pass. An asterisk marks those that are withheld, and a second one those whose clients are evicted.
@@ -166,14 +166,15 @@ func TestADoubtIsOnlyReported(t *testing.T) {
 		fault func(*model)
 		want  string
 	}{
-		"two nodes":                  {2, func(m *model) { m.loses = isolating("1") }, "1:split 2:split"},
-		"equal halves":               {4, func(m *model) { m.loses = isolating("1", "2") }, "1:split 2:split 3:split 4:split"},
-		"a node that is down counts": {4, func(m *model) { m.contacts["1"], m.loses = unreachable, isolating("4") }, "1:down 2:split 3:split 4:split"},
+		"two nodes":    {2, func(m *model) { m.loses = isolating("1") }, "1:split 2:split"},
+		"equal halves": {4, func(m *model) { m.loses = isolating("1", "2") }, "1:split 2:split 3:split 4:split"},
+		"a node that is down counts": {4, func(m *model) { m.states["1"], m.loses = unreachable, isolating("4") },
+			"1:down 2:split 3:split 4:split"},
 		"one broken link": {5, func(m *model) {
 			m.loses = func(from, to string) bool { return from == "1" && to == "2" }
 		}, "1:split 2:split"},
-		"a refused login": {3, func(m *model) { m.contacts["3"] = refused }, "3:unchecked"},
-		"a stalled login": {3, func(m *model) { m.contacts["3"] = loggingIn }, "3:unchecked"},
+		"a refused login": {3, func(m *model) { m.states["3"] = refused }, "3:unchecked"},
+		"a stalled login": {3, func(m *model) { m.states["3"] = loggingIn }, "3:unchecked"},
 		"a refused topic": {3, func(m *model) { m.loses = func(from, _ string) bool { return from == "3" } }, "3:unchecked"},
 		"one would carry the load of three": {5, func(m *model) {
 			m.drain("1", "2")
@@ -218,13 +219,13 @@ func TestANodeThatIsDownIsNotSaidToWaitForTheOtherNodes(t *testing.T) {
 	m := healthyModel(t, 3)
 	m.restart("3")
 	m.want("3:down*")
-	if got := m.result.exclusion(balancer.Endpoint{Addr: "3"}); got == "" || strings.Contains(got, unheard) {
+	if got := m.result.reasonInOwnPool(balancer.Endpoint{Addr: "3"}); got == "" || strings.Contains(got, reasonUntested) {
 		t.Errorf("a node that is down is excluded for %q, want only the error of its connection", got)
 	}
 	m.loses = isolating("3")
 	m.play(1)
-	if got := m.result.exclusion(balancer.Endpoint{Addr: "3"}); got != unheard {
-		t.Errorf("a node that is up again is excluded for %q, want %q", got, unheard)
+	if got := m.result.reasonInOwnPool(balancer.Endpoint{Addr: "3"}); got != reasonUntested {
+		t.Errorf("a node that is up again is excluded for %q, want %q", got, reasonUntested)
 	}
 }
 
@@ -240,7 +241,7 @@ func TestANewOrRestartedNodeIsWithheldUntilItIsHeard(t *testing.T) {
 			},
 			"new": func() *model {
 				m := healthyModel(t, nodes-1)
-				if m.result.exclusion(balancer.Endpoint{Addr: last}) == "" || m.result.exclusionOfKnown(balancer.Endpoint{Addr: last}) != "" {
+				if m.result.reasonInOwnPool(balancer.Endpoint{Addr: last}) == "" || m.result.reasonIfWithheld(balancer.Endpoint{Addr: last}) != "" {
 					t.Error("an endpoint that the check has not seen yet must be withheld, but only in the upstream of the check")
 				}
 				m.resize(nodes)
@@ -259,7 +260,7 @@ func TestANewOrRestartedNodeIsWithheldUntilItIsHeard(t *testing.T) {
 				m.want("")
 
 				m = appear()
-				m.t, m.contacts[last] = t, refused
+				m.t, m.states[last] = t, refused
 				m.play(1)
 				m.want(last + ":unchecked*") // A node that has not joined has no users.
 			})
@@ -296,7 +297,7 @@ func TestOfTwoNodesAnUntrustedOneDoesNotWithholdTheOther(t *testing.T) {
 		m.restart("2")
 		m.play(10)
 		m.want("1:split 2:split*")
-		m.contacts["1"] = refused
+		m.states["1"] = refused
 		m.play(1)
 		m.want("1:unchecked 2:split")
 	})
@@ -306,7 +307,7 @@ func TestVerdictsLastWhileLoginsStall(t *testing.T) {
 	m := healthyModel(t, 3)
 	m.loses = isolating("3")
 	m.play(3)
-	m.rounds, m.contacts = rounds{}, map[string]contact{"1": loggingIn, "2": loggingIn} // This is what the next process finds in a partition.
+	m.rounds, m.states = rounds{}, map[string]connState{"1": loggingIn, "2": loggingIn} // This is what the next process finds in a partition.
 	m.play(maxStalledRounds)
 	m.want("3:outside**")
 	m.play(verdictRounds)

@@ -13,36 +13,37 @@ import (
 )
 
 const (
-	// A login that stalls is given up early at first. During a split, it depends on the client id whether a login stalls, and the next has another.
+	// The login timeout starts short, and doubles after each timeout. In a partitioned cluster, logins stall only for some client ids, so a
+	// quick retry with a new id may succeed.
 	minLoginTime = 3 * time.Second
 	maxLoginTime = 30 * time.Second
-	// maxPauses limits the time after a refusal, in multiples of the time between attempts to reach a node that is down.
-	maxPauses = 8
+	// After refusals, the pause between attempts grows to at most maxPauseFactor times minPause.
+	maxPauseFactor = 8
 )
 
-// contact is the result of the latest attempt to use a node.
-type contact uint8
+// connState is the result of the latest attempt to connect to a node.
+type connState uint8
 
 const (
-	loggingIn   contact = iota // The node has not answered.
-	unreachable                // It accepts no TCP connections, or closes them without a response.
-	refused                    // It has refused the login or the subscription, or has closed the connection before it heard itself.
+	loggingIn   connState = iota // The node has not answered.
+	unreachable                  // It accepts no TCP connections, or closes them without a response.
+	refused                      // It has refused the login or the subscription, or closed before the link's own message came back.
 	open
 )
 
 // observation is what a link has seen in one round.
 type observation struct {
-	contact contact
-	err     error           // Why the contact is not open.
-	lost    bool            // A connection has ended, so the node may have restarted.
-	heard   map[string]bool // The nodes whose messages have arrived.
-	excused bool            // The contact is refused, but the account works at no other node either.
+	state          connState
+	err            error           // Why the state is not open.
+	lost           bool            // A connection has ended, so the node may have restarted.
+	heard          map[string]bool // The nodes whose messages have arrived.
+	accountAtFault bool            // The node refuses the check's account, and no other node accepts it, so the node is not to blame.
 }
 
 func (o *observation) setOpen() {
-	o.contact = open
+	o.state = open
 	o.err = nil
-	o.excused = false
+	o.accountAtFault = false
 }
 
 // backoff is the timing of a link's attempts to connect.
@@ -60,24 +61,25 @@ func (b *backoff) reset() { *b = newBackoff(b.minPause) }
 
 func (b *backoff) extendLogin() { b.loginTime = min(2*b.loginTime, maxLoginTime) }
 
-func (b *backoff) extendPause() { b.pause = min(2*b.pause, maxPauses*b.minPause) }
+func (b *backoff) extendPause() { b.pause = min(2*b.pause, maxPauseFactor*b.minPause) }
 
-// link keeps a connection to one node.
+// link keeps the check's MQTT connection to one node, and records whose test messages arrive on it. Each link also subscribes to its own
+// messages, which shows that the connection works.
 type link struct {
 	node      string
 	addresses []string
-	slot      int           // Its name in topics.
-	minPause  time.Duration // Between two attempts to connect.
+	index     int           // Identifies the link in topic names.
+	minPause  time.Duration // The minimum time between two attempts to connect.
 	check     *Check
 	stop      context.CancelFunc
 
 	mu         sync.Mutex
 	current    int           // The index of the address that is in use, or is tried next.
 	client     *probe.Client // Nil between connections.
-	number     uint64        // That of the client; see [Connection].
-	subscribed []string      // The topics of the client.
+	connNumber uint64        // The current [Connection].Number, or 0 between connections.
+	subscribed []string      // The topics that client has subscribed to.
 	seen       observation   // Its field heard is not used.
-	heard      map[int]bool  // The slots whose messages have arrived in this round.
+	heard      map[int]bool  // The indexes of the links whose messages have arrived in this round.
 }
 
 // run connects again and again until ctx ends. It tries the addresses of the node in turn.
@@ -85,11 +87,11 @@ func (l *link) run(ctx context.Context) {
 	timing := newBackoff(l.minPause)
 	for {
 		address, _ := l.usableAddress()
-		worked, err := l.connect(ctx, address, timing.loginTime)
+		worked, err := l.runConnection(ctx, address, timing.loginTime)
 		if ctx.Err() != nil {
 			return
 		}
-		var result contact
+		var result connState
 		switch {
 		case worked:
 			result = loggingIn // Nothing is known about the node until the next login.
@@ -105,15 +107,15 @@ func (l *link) run(ctx context.Context) {
 			timing.extendPause()
 		}
 		wasUnreachable := l.isUnreachable()
-		l.noteEnd(result, err, worked)
+		l.endAttempt(result, err, worked)
 		if worked {
-			l.check.lost(l)
+			l.check.onConnectionLost(l)
 		}
 		if result == unreachable && !wasUnreachable {
 			l.check.notifyChanged() // A quick restart may be over before the end of the round.
 		}
 		if result == refused {
-			l.setExcused(!l.check.worksElsewhere(ctx, l))
+			l.setAccountAtFault(!l.check.worksElsewhere(ctx, l))
 		}
 		if !beat.Sleep(ctx, timing.pause) {
 			return
@@ -121,39 +123,39 @@ func (l *link) run(ctx context.Context) {
 	}
 }
 
-// noteEnd notes how an attempt has ended, forgets the messages that its connection has received, and turns to the next address.
-func (l *link) noteEnd(result contact, err error, worked bool) {
+// endAttempt records how an attempt has ended, forgets the messages that its connection has received, and turns to the next address.
+func (l *link) endAttempt(result connState, err error, worked bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	stillExcused := l.seen.excused && result == refused
-	l.seen = observation{contact: result, err: err, lost: l.seen.lost || worked, excused: stillExcused}
+	stillAtFault := l.seen.accountAtFault && result == refused
+	l.seen = observation{state: result, err: err, lost: l.seen.lost || worked, accountAtFault: stillAtFault}
 	l.heard = nil
 	l.current = (l.current + 1) % len(l.addresses)
 }
 
-func (l *link) setExcused(excused bool) {
+func (l *link) setAccountAtFault(atFault bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.seen.excused = excused
+	l.seen.accountAtFault = atFault
 }
 
 func (l *link) isUnreachable() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.seen.contact == unreachable
+	return l.seen.state == unreachable
 }
 
 // usableAddress returns the link's current address, and false if the node is known to refuse the check or to be unreachable.
 func (l *link) usableAddress() (address string, usable bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.addresses[l.current], l.seen.contact == open || l.seen.contact == loggingIn
+	return l.addresses[l.current], l.seen.state == open || l.seen.state == loggingIn
 }
 
-// connect is the life of one connection. It reports whether the node has heard itself on it.
-func (l *link) connect(ctx context.Context, address string, loginTime time.Duration) (worked bool, err error) {
+// runConnection logs in, and receives messages until the connection ends. worked reports whether the link's own message came back.
+func (l *link) runConnection(ctx context.Context, address string, loginTime time.Duration) (worked bool, err error) {
 	login, topics := l.check.login()
-	login.Topics = topics.receivedBy(l.slot)
+	login.Topics = topics.receivedBy(l.index)
 	opening, cancel := context.WithTimeout(ctx, loginTime)
 	client, err := login.Open(opening, address)
 	cancel()
@@ -161,11 +163,11 @@ func (l *link) connect(ctx context.Context, address string, loginTime time.Durat
 		return false, err
 	}
 	defer client.Close()
-	l.check.loggedIn(address)
+	l.check.onLogin(address)
 	defer context.AfterFunc(ctx, client.Interrupt)()
 	l.setClient(client, login.Topics)
 	defer l.setClient(nil, nil)
-	l.check.opened(l)
+	l.check.onConnected(l)
 	for {
 		topic, err := client.Receive()
 		if err != nil {
@@ -175,25 +177,25 @@ func (l *link) connect(ctx context.Context, address string, loginTime time.Durat
 		if !ok {
 			continue
 		}
-		if from == l.slot {
+		if from == l.index {
 			worked = true
 		}
-		l.hear(from)
+		l.recordMessage(from)
 	}
 }
 
-// setClient notes the beginning of a connection, or with nil its end.
+// setClient records that a connection has begun or, if c is nil, has ended.
 func (l *link) setClient(c *probe.Client, subscribed []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.client = c
-	l.number = 0
+	l.connNumber = 0
 	if c != nil {
-		l.number = l.check.logins.Add(1)
+		l.connNumber = l.check.logins.Add(1)
 	}
 	l.subscribed = subscribed
-	// EMQX can be set to accept the login, and to disconnect for the first message. So a refusal stands until the node has heard itself.
-	wasRefused := l.seen.contact == refused
+	// EMQX can be set to accept the login, and to disconnect for the first message. So a refusal stands until the link's own message is back.
+	wasRefused := l.seen.state == refused
 	if c != nil && !wasRefused {
 		l.seen.setOpen()
 	}
@@ -202,14 +204,14 @@ func (l *link) setClient(c *probe.Client, subscribed []string) {
 func (l *link) connectionNumber() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.number
+	return l.connNumber
 }
 
-// hear notes a message from the link with a slot.
-func (l *link) hear(from int) {
+// recordMessage records a message from the link whose index is from.
+func (l *link) recordMessage(from int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if from == l.slot {
+	if from == l.index {
 		l.seen.setOpen()
 	}
 	if l.heard == nil {
@@ -225,7 +227,7 @@ func (l *link) subscribe(t topics) {
 	if l.client == nil {
 		return
 	}
-	lacking := slices.DeleteFunc(t.receivedBy(l.slot), func(topic string) bool { return slices.Contains(l.subscribed, topic) })
+	lacking := slices.DeleteFunc(t.receivedBy(l.index), func(topic string) bool { return slices.Contains(l.subscribed, topic) })
 	if len(lacking) > 0 {
 		l.client.Subscribe(lacking)
 		l.subscribed = append(l.subscribed, lacking...)
@@ -241,14 +243,14 @@ func (l *link) publish(topic string) {
 	}
 }
 
-// take returns what the link has seen since the previous call.
-func (l *link) take(slots []*link) observation {
+// takeObservation returns what the link has seen since the previous call.
+func (l *link) takeObservation(linkByIndex []*link) observation {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	seen := l.seen
 	seen.heard = make(map[string]bool)
-	for slot, sender := range slots {
-		if sender != nil && l.heard[slot] {
+	for index, sender := range linkByIndex {
+		if sender != nil && l.heard[index] {
 			seen.heard[sender.node] = true
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestTheLogAdvisesToAllowTheLoginUnlessTheNodeHasJustComeUp(t *testing.T) {
-	down, passes := finding{verdict: Down, certain: true}, finding{verdict: Passes, witnessed: true}
+	down, passes := finding{verdict: Down, conclusive: true}, finding{verdict: Passes, heardByOthers: true}
 	for name, test := range map[string]struct {
 		history    []finding
 		wantAdvice bool
@@ -19,7 +19,7 @@ func TestTheLogAdvisesToAllowTheLoginUnlessTheNodeHasJustComeUp(t *testing.T) {
 		"it has passed since it has returned": {history: []finding{down, passes}, wantAdvice: true},
 	} {
 		var j Judgement
-		for _, f := range append(test.history, finding{verdict: Unchecked, reason: "the login is refused", certain: true}) {
+		for _, f := range append(test.history, finding{verdict: Unchecked, reason: "the login is refused", conclusive: true}) {
 			j.update(f)
 		}
 		var log strings.Builder

@@ -19,8 +19,8 @@ const (
 	Close  Policy = "close"  // Its clients are also disconnected.
 )
 
-// unheard is why a node is withheld that is not known to be outside its cluster.
-const unheard = "it gets clients once the other nodes have heard it"
+// reasonUntested is the reason for withholding a node that has yet to show that its messages reach the other nodes.
+const reasonUntested = "it gets clients once the other nodes have heard it"
 
 // node is a node of the upstream with its endpoints there.
 type node struct {
@@ -65,10 +65,10 @@ type Node struct {
 	Reason   string  `json:"reason,omitempty"`
 	Withheld bool    `json:"withheld"` // It gets no new or moved clients.
 
-	Label    string `json:"-"` // The name and the address.
-	serves   bool   // It would get clients without the check.
-	excused  bool   // It refuses the check, but the account is to blame.
-	returned bool   // It has appeared or restarted, and has not passed since.
+	Label          string `json:"-"` // The name and the address.
+	serves         bool   // It would get clients without the check.
+	accountAtFault bool   // It refuses the check's MQTT account, and no other node accepts that account either.
+	returned       bool   // It has appeared or restarted, and has not passed since.
 }
 
 func (n Node) losesMessages() bool { return n.Verdict == Outside || n.Verdict == Split }
@@ -86,7 +86,8 @@ func newResult(upstream string, c *Config, nodes []node, judgements map[string]*
 		j := judgements[n.name]
 		serves := slices.ContainsFunc(n.addresses, func(address string) bool { return slices.Contains(serving, address) })
 		r.Nodes = append(r.Nodes, Node{
-			Name: n.name, Verdict: j.Verdict, Reason: j.Reason, Label: n.label, serves: serves, excused: j.excused, returned: j.Returned,
+			Name: n.name, Verdict: j.Verdict, Reason: j.Reason, Label: n.label,
+			serves: serves, accountAtFault: j.accountAtFault, returned: j.Returned,
 		})
 	}
 	if c.Policy != Report {
@@ -109,16 +110,16 @@ func (r *Result) node(name string) (Node, bool) {
 	return Node{}, false
 }
 
-// exclusion returns why an endpoint of the checked upstream gets no clients, or "". Its pool may have an endpoint that the check does not know yet.
-func (r *Result) exclusion(e balancer.Endpoint) string {
+// reasonInOwnPool returns why an endpoint of the checked upstream gets no clients, or "". The check may not know the endpoint yet.
+func (r *Result) reasonInOwnPool(e balancer.Endpoint) string {
 	if _, known := r.node(nameOf(e.Node, e.Addr)); !known && r.withholdsNew {
-		return unheard
+		return reasonUntested
 	}
-	return r.exclusionOfKnown(e)
+	return r.reasonIfWithheld(e)
 }
 
-// exclusionOfKnown returns why the node of an endpoint is withheld, or "". It never excludes a node that the check does not know.
-func (r *Result) exclusionOfKnown(e balancer.Endpoint) string {
+// reasonIfWithheld returns why the node of an endpoint is withheld, or "". It never excludes a node that the check does not know.
+func (r *Result) reasonIfWithheld(e balancer.Endpoint) string {
 	n, _ := r.node(nameOf(e.Node, e.Addr))
 	switch {
 	case !n.Withheld:
@@ -128,9 +129,9 @@ func (r *Result) exclusionOfKnown(e balancer.Endpoint) string {
 	case n.Verdict == Down: // The node has to come up first, so the other nodes are not what it waits for.
 		return n.Reason
 	case n.Reason != "":
-		return n.Reason + "; " + unheard
+		return n.Reason + "; " + reasonUntested
 	}
-	return unheard
+	return reasonUntested
 }
 
 // problem joins the problems of the nodes that do not pass. A node that is waiting is no problem.
@@ -161,9 +162,10 @@ func (r *Result) problem() error {
 	return errors.Join(all...)
 }
 
-// remedyForUnchecked blames the node if the same login works on another one, and otherwise the login.
+// remedyForUnchecked blames the node if the same login works on another one, and otherwise the login. But the other nodes may also pass
+// merely because they lack authentication.
 func (r *Result) remedyForUnchecked(n Node) string {
-	if r.countPassing() > 0 && !n.excused {
+	if r.countPassing() > 0 && !n.accountAtFault {
 		return "other nodes pass with the same login, so check `emqx ctl cluster status`, whether the node hangs or the licence is used up, " +
 			"and whether the others admit everybody"
 	}
@@ -190,14 +192,14 @@ func (r *Result) effectOn(n Node) string {
 func (r *Result) logChanges(before *Result, log *slog.Logger) {
 	for _, n := range r.Nodes {
 		was, _ := before.node(n.Name)
-		if isNews(was, n) {
+		if isWorthLogging(was, n) {
 			r.logVerdict(was, n, log)
 		}
 	}
 }
 
-// isNews reports whether a node has another verdict, or whether one that loses messages has been withheld or restored.
-func isNews(was, now Node) bool {
+// isWorthLogging reports whether a node has another verdict, or whether one that loses messages has been withheld or restored.
+func isWorthLogging(was, now Node) bool {
 	if now.Verdict != was.Verdict {
 		return true
 	}

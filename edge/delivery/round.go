@@ -5,44 +5,44 @@ import (
 	"slices"
 )
 
-// maxAlwaysFull is the number of nodes up to which every round is a full one.
-const maxAlwaysFull = 10
+// maxSmallCluster is the number of nodes up to which every round tests all pairs of nodes; see [rounds].
+const maxSmallCluster = 10
 
 // pair is a direction between two nodes.
 type pair struct{ from, to string }
 
-// rounds plans the rounds, and knows which node hears which.
+// rounds plans the test messages of each round (one interval of the check), and records which nodes hear, that is receive, each other.
 //
 // In a full round every node publishes to all, so the deliveries grow with the square of the nodes. While nothing changes, a large cluster gets
 // small rounds instead: one node, the hub, publishes to all, and the others publish to the hub. That shows at once if any node is cut off, in
 // either direction. The nodes take turns as the hub, and any change is followed by enough full rounds for a verdict.
 type rounds struct {
-	heard    map[pair]bool      // The pairs whose latest message has arrived.
-	contacts map[string]contact // As of the latest round.
-	quiet    int                // The rounds since the latest change.
-	hub      string             // "" in a full round.
+	heard       map[pair]bool        // The pairs whose latest message has arrived.
+	states      map[string]connState // As of the latest round.
+	quietRounds int                  // The rounds since the latest change.
+	hub         string               // "" in a full round.
 }
 
 // end takes the observations of the round that has passed, and plans the next one.
 func (r *rounds) end(seen map[string]observation) {
-	contacts := make(map[string]contact)
+	states := make(map[string]connState)
 	var connected []string
 	for name, o := range seen {
-		contacts[name] = o.contact
-		if o.contact == open {
+		states[name] = o.state
+		if o.state == open {
 			connected = append(connected, name)
 		}
 	}
 	heard := r.heardAfter(seen, connected)
 
-	unchanged := maps.Equal(heard, r.heard) && maps.Equal(contacts, r.contacts)
+	unchanged := maps.Equal(heard, r.heard) && maps.Equal(states, r.states)
 	if unchanged {
-		r.quiet++
+		r.quietRounds++
 	} else {
-		r.quiet = 0
+		r.quietRounds = 0
 	}
 	r.heard = heard
-	r.contacts = contacts
+	r.states = states
 	r.hub = r.nextHub(connected)
 }
 
@@ -72,46 +72,45 @@ func (r *rounds) tests(p pair) bool {
 
 // nextHub returns the hub of the next round, or "" if that has to be a full one. It may sort connected.
 func (r *rounds) nextHub(connected []string) string {
-	isSmallCluster := len(connected) <= maxAlwaysFull
-	changedLately := r.quiet < verdictRounds
+	isSmallCluster := len(connected) <= maxSmallCluster
+	changedLately := r.quietRounds < verdictRounds
 	if isSmallCluster || changedLately {
 		return ""
 	}
 	slices.Sort(connected)
-	return connected[r.quiet%len(connected)]
+	return connected[r.quietRounds%len(connected)]
 }
 
 // hearsItself reports whether a node delivers the check's own message back to it.
 func (r *rounds) hearsItself(node string) bool { return r.heard[pair{node, node}] }
 
-// linked reports whether two nodes hear each other in both directions.
-func (r *rounds) linked(a, b string) bool { return r.heard[pair{a, b}] && r.heard[pair{b, a}] }
+func (r *rounds) hearEachOther(a, b string) bool { return r.heard[pair{a, b}] && r.heard[pair{b, a}] }
 
-// unlinked returns those of the others that a node is not linked with.
-func (r *rounds) unlinked(node string, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(others), func(other string) bool { return r.linked(node, other) })
+// cutOffFrom returns those of the others that do not hear node, or that node does not hear.
+func (r *rounds) cutOffFrom(node string, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(others), func(other string) bool { return r.hearEachOther(node, other) })
 }
 
 // majority returns those of the checked nodes that all hear each other, if they are more than half of all known nodes. Otherwise it returns nil.
 func (r *rounds) majority(checked []string, known int) []string {
-	core := r.core(checked)
-	if !isMajority(len(core), known) {
+	group := r.clique(checked)
+	if !isMajority(len(group), known) {
 		return nil
 	}
-	return core
+	return group
 }
 
 func isMajority(some, all int) bool { return 2*some > all }
 
-// core returns nodes that all hear each other. It repeatedly leaves out those with the most missing links. If several have equally many, it
-// leaves out all of them, so that chance decides nothing.
-func (r *rounds) core(nodes []string) []string {
+// clique returns nodes that all hear each other. It repeatedly drops the node that is cut off from the most others. In a tie, it drops all
+// tied nodes, so that chance decides nothing.
+func (r *rounds) clique(nodes []string) []string {
 	nodes = slices.Clone(nodes)
 	for {
 		missing := make(map[string]int)
 		worst := 0
 		for _, n := range nodes {
-			missing[n] = len(r.unlinked(n, nodes))
+			missing[n] = len(r.cutOffFrom(n, nodes))
 			worst = max(worst, missing[n])
 		}
 		if worst == 0 {

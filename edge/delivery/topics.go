@@ -7,11 +7,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-// topics names the topics of one check. A topic names the sender and the receiver, because a hook may change payloads. Both are named by a slot,
-// which is a number from 0 that a link has for its lifetime. There are no wildcards, since a broker may forbid them.
+// topics names the topics of one check. A topic names the sender and the receiver, because a hook may change payloads. Both are named by
+// the index of their link, the check's connection to a node. There are no wildcards, since a broker may forbid them.
 type topics struct {
 	prefix string // It ends with a slash.
-	slots  int    // The number of slots that have been in use at the same time.
+	links  int    // The highest number of links that have existed at the same time.
 }
 
 func (t topics) toAll(from int) string { return t.prefix + strconv.Itoa(from) + "/all" }
@@ -24,21 +24,21 @@ func (t topics) toOne(from, to int) string {
 func (t topics) private() string { return t.prefix + probe.RandomName() + "/all" }
 
 // receivedBy returns the topics that a link subscribes to.
-func (t topics) receivedBy(slot int) (all []string) {
-	hasSmallRounds := t.slots > maxAlwaysFull
-	for from := range t.slots {
+func (t topics) receivedBy(index int) (all []string) {
+	isLargeCluster := t.links > maxSmallCluster // In a large cluster, most rounds send messages to a single node; see [rounds].
+	for from := range t.links {
 		all = append(all, t.toAll(from))
-		if hasSmallRounds && from != slot {
-			all = append(all, t.toOne(from, slot))
+		if isLargeCluster && from != index {
+			all = append(all, t.toOne(from, index))
 		}
 	}
 	return all
 }
 
-// sender returns the slot that has published to a topic. An automatic subscription may bring other topics too.
-func (t topics) sender(topic string) (slot int, ok bool) {
+// sender returns the index of the link that has published to a topic. An automatic subscription may bring other topics too.
+func (t topics) sender(topic string) (index int, ok bool) {
 	levels, isOwn := strings.CutPrefix(topic, t.prefix)
 	from, _, _ := strings.Cut(levels, "/")
-	slot, err := strconv.Atoi(from)
-	return slot, isOwn && err == nil
+	index, err := strconv.Atoi(from)
+	return index, isOwn && err == nil
 }

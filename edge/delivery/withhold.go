@@ -2,7 +2,8 @@ package delivery
 
 import "github.com/mqedge/mqedge/internal/slicesx"
 
-// withhold decides which nodes get no clients. It marks the suspect nodes, and then releases those that the other nodes could not replace.
+// withhold decides which nodes get no new clients. It marks the nodes that are outside the cluster, or have not passed the check since
+// they started. Then it releases them again if the remaining nodes are too few or no better.
 func (r *Result) withhold(judgements map[string]*Judgement) {
 	passing := r.countPassing()
 	if len(r.Nodes) == 2 {
@@ -10,48 +11,53 @@ func (r *Result) withhold(judgements map[string]*Judgement) {
 	} else if isMajority(passing, len(r.Nodes)) {
 		r.withholdOutsiders(judgements)
 	}
-	service := r.countService(judgements)
-	r.releaseIrreplaceable(service)
-	r.withholdsNew = canWithholdNewNode(service, passing, len(r.Nodes))
+	counts := r.countServing(judgements)
+	r.releaseIfNeeded(counts)
+	r.withholdsNew = canWithholdNewNode(counts, passing, len(r.Nodes))
 }
 
 func (r *Result) countPassing() int {
 	return slicesx.Count(r.Nodes, func(n Node) bool { return n.Verdict == Passes })
 }
 
-// withholdOneOfTwo withholds a node that has appeared or restarted and has not been heard since, if the other node is trusted. There is no
-// majority against one of two nodes, but a node that has just returned has no sessions to lose.
+// withholdOneOfTwo withholds a node that has appeared or restarted and has not passed since, if the other node is trusted. There is no
+// majority against one of two nodes, but a node that has just started has no sessions to lose.
 func (r *Result) withholdOneOfTwo(judgements map[string]*Judgement) {
 	for i := range r.Nodes {
-		own := judgements[r.Nodes[i].Name]
+		candidate := judgements[r.Nodes[i].Name]
 		other := judgements[r.Nodes[1-i].Name]
-		justReturned := own.Returned && own.mustBeHeard()
-		r.Nodes[i].Withheld = justReturned && other.isTrusted()
+		appearedOrRestarted := candidate.Returned
+		justStarted := appearedOrRestarted && candidate.mustPassFirst()
+		r.Nodes[i].Withheld = justStarted && other.isTrusted()
 	}
 }
 
-// withholdOutsiders withholds the nodes that are outside the majority, and those that have not been heard yet.
+// withholdOutsiders withholds the nodes that are outside the majority, and those that have not passed yet.
 func (r *Result) withholdOutsiders(judgements map[string]*Judgement) {
 	for i := range r.Nodes {
 		j := judgements[r.Nodes[i].Name]
-		r.Nodes[i].Withheld = j.Verdict == Outside || j.mustBeHeard()
+		r.Nodes[i].Withheld = j.Verdict == Outside || j.mustPassFirst()
 	}
 }
 
-// mustBeHeard reports whether a node has yet to show that it is in its cluster. It cannot while the check's account works nowhere.
-func (n *Judgement) mustBeHeard() bool { return !n.Heard && !n.excused }
+// mustPassFirst reports whether a node has yet to show that it is in its cluster. That is not demanded while no node accepts the check's
+// MQTT account, because the node could not pass then.
+func (n *Judgement) mustPassFirst() bool {
+	passedSinceStart := n.Heard
+	return !passedSinceStart && !n.accountAtFault
+}
 
 // isTrusted reports whether a node has passed since it started, and can still be checked.
 func (n *Judgement) isTrusted() bool { return n.Heard && n.Verdict != Unchecked }
 
-// serviceCount counts the nodes that are not down and would get clients without the check.
-type serviceCount struct {
+// servingCounts counts the nodes that are not down and would get clients without the check.
+type servingCounts struct {
 	withheld  int
 	remaining int // Those that are not withheld.
 	trusted   int // Those of the remaining ones that are trusted.
 }
 
-func (r *Result) countService(judgements map[string]*Judgement) (count serviceCount) {
+func (r *Result) countServing(judgements map[string]*Judgement) (count servingCounts) {
 	for _, n := range r.Nodes {
 		inService := n.serves && n.Verdict != Down
 		if !inService {
@@ -69,14 +75,14 @@ func (r *Result) countService(judgements map[string]*Judgement) (count serviceCo
 	return count
 }
 
-// releaseIrreplaceable releases all withheld nodes if they outnumber the remaining ones, because a few must not carry the load of many. If no
+// releaseIfNeeded releases all withheld nodes if they outnumber the remaining ones, because a few must not carry the load of many. If no
 // trusted node remains, it releases those that are not known to lose messages.
-func (r *Result) releaseIrreplaceable(service serviceCount) {
-	// If no node remains at all, nothing is overloaded: the pool gives new clients to the withheld nodes, and evictions pause.
-	overloadsRemaining := service.remaining > 0 && service.withheld > service.remaining
+func (r *Result) releaseIfNeeded(counts servingCounts) {
+	// If no node remains at all, nothing is overloaded: a pool uses withheld nodes as a last resort for new clients, and evictions pause.
+	overloadsRemaining := counts.remaining > 0 && counts.withheld > counts.remaining
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
-		noBetterNode := service.trusted == 0 && !n.losesMessages()
+		noBetterNode := counts.trusted == 0 && !n.losesMessages()
 		if overloadsRemaining || noBetterNode {
 			n.Withheld = false
 		}
@@ -84,10 +90,9 @@ func (r *Result) releaseIrreplaceable(service serviceCount) {
 }
 
 // canWithholdNewNode reports whether the rules of [Result.withhold] would withhold a node that appeared now.
-func canWithholdNewNode(service serviceCount, passing, nodes int) bool {
-	othersCanCarry := service.trusted > 0 && service.withheld < service.remaining
-	keepsMajority := isMajority(passing, nodes+1)
+func canWithholdNewNode(counts servingCounts, passing, nodes int) bool {
+	othersCanCarry := counts.trusted > 0 && counts.withheld < counts.remaining
+	passingNodesStayMajority := isMajority(passing, nodes+1)
 	becomesOneOfTwo := nodes == 1
-	wouldBeSuspect := keepsMajority || becomesOneOfTwo
-	return wouldBeSuspect && othersCanCarry
+	return (passingNodesStayMajority || becomesOneOfTwo) && othersCanCarry
 }
