@@ -107,8 +107,9 @@ func (c *Check) Probe(ctx context.Context, addr string) error {
 	if g != nil && err == nil {
 		g.ProbeSucceeded(addr)
 	}
+	// An HTTP probe never sends a PROXY header to a separate port.
 	if o := &c.options; o.Type == "mqtt" || o.Type == "http" && port == 0 {
-		c.mismatches.learn(addr, err)
+		c.mismatches.record(addr, err)
 	}
 	return err
 }

@@ -11,12 +11,12 @@ import (
 
 // Handover is the state of a [discovery.Inventory] in the format of an upgrade.
 type Handover struct {
-	// Released versions read and write these keys, so their three sources must keep them.
+	// The sources dns, gossip and kubernetes must keep these keys, which older versions use.
 	DNS     []balancer.Endpoint `json:"dns,omitempty"`
 	DNSName string              `json:"dns_name,omitempty"`
 	Gossip  []balancer.Endpoint `json:"gossip,omitempty"`
 	Service string              `json:"gossip_service,omitempty"`
-	Unready []balancer.Endpoint `json:"unready,omitempty"` // from gossip
+	Unready []balancer.Endpoint `json:"unready,omitempty"` // Gossip's endpoints that are not ready.
 	Pods    []kubernetes.Pod    `json:"pods,omitempty"`
 	Changed time.Time           `json:"endpoints_changed,omitzero"`
 

@@ -15,7 +15,7 @@ func (c collector) Describe(out chan<- *prometheus.Desc) { out <- mismatchDesc }
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	for _, check := range c.checks() {
 		if check.options.Type != "mqtt" {
-			continue // it does not notice every mismatch
+			continue // The other types of check do not notice every mismatch.
 		}
 		for _, ep := range check.options.Pool.Status().Endpoints {
 			mismatch := 0.0

@@ -13,30 +13,32 @@ import (
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-// Mismatches are the endpoints of an upstream that do not agree with its send_proxy about PROXY protocol, as probes of any
-// kind found. It is safe for concurrent use.
+// Mismatches remembers the endpoints for which a probe has found the upstream's send_proxy to be wrong: they expect a PROXY header and get
+// none, or the reverse. It is safe for concurrent use.
 type Mismatches struct {
 	upstream string
 	log      *slog.Logger
 	nodeOf   func(addr string) string
 
 	mu    sync.Mutex
-	found map[string]sighting // by address
+	found map[string]sighting // By the endpoint's address.
 }
 
 type sighting struct {
 	mismatch *probe.ProxyMismatch
-	at       time.Time // the latest
+	at       time.Time // When a probe last found the mismatch.
 }
 
-// recent is for how long a mismatch is shown after it was last seen. Without a check of health.active, nobody looks again
-// once clients have no trouble.
-const recent = time.Minute
+// showMismatchFor is how long a mismatch is shown after it was last seen. It has to expire: without an active health check, probes stop
+// once clients connect successfully, so no probe would clear it.
+const showMismatchFor = time.Minute
 
 // isRecent is false for the zero value.
-func (s sighting) isRecent(now time.Time) bool { return s.mismatch != nil && now.Sub(s.at) <= recent }
+func (s sighting) isRecent(now time.Time) bool {
+	return s.mismatch != nil && now.Sub(s.at) <= showMismatchFor
+}
 
-// NewMismatches returns a set for one value of send_proxy: what was found with another one says nothing.
+// NewMismatches returns an empty set. Create a new one when send_proxy changes, because earlier findings no longer apply.
 func NewMismatches(upstream string, log *slog.Logger) *Mismatches {
 	return &Mismatches{upstream: upstream, log: log, nodeOf: func(string) string { return "" }, found: make(map[string]sighting)}
 }
@@ -47,7 +49,7 @@ func (m *Mismatches) WithNodesOf(pool *balancer.Pool) *Mismatches {
 	return m
 }
 
-// has reports whether the endpoint disagreed when that was last found out.
+// has reports whether the latest conclusive probe of the endpoint found a mismatch, however long ago.
 func (m *Mismatches) has(addr string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -91,28 +93,28 @@ func (m *Mismatches) describe(addr, node string, mismatch *probe.ProxyMismatch) 
 	return p.WithCause(cmp.Or(node, addr), oneSide+" in upstream "+m.upstream+": "+mismatch.What())
 }
 
-// watch returns prober such that m learns from its results.
-func (m *Mismatches) watch(prober balancer.Prober) balancer.Prober {
-	return watched{prober, m}
+// recording wraps prober so that its results are recorded in m.
+func (m *Mismatches) recording(prober balancer.Prober) balancer.Prober {
+	return recordingProber{prober, m}
 }
 
-type watched struct {
+type recordingProber struct {
 	balancer.Prober
 	mismatches *Mismatches
 }
 
-func (w watched) Probe(ctx context.Context, addr string) error {
+func (w recordingProber) Probe(ctx context.Context, addr string) error {
 	err := w.Prober.Probe(ctx, addr)
-	w.mismatches.learn(addr, err)
+	w.mismatches.record(addr, err)
 	return err
 }
 
-// learn records the result of a probe, and logs what changes.
-func (m *Mismatches) learn(addr string, err error) {
+// record stores the result of a probe, and logs when a mismatch appears or disappears.
+func (m *Mismatches) record(addr string, err error) {
 	mismatch, disagrees := errors.AsType[*probe.ProxyMismatch](err)
 	_, drains := errors.AsType[balancer.Draining](err)
 	if !disagrees && !drains && err != nil {
-		return // it says nothing about PROXY protocol
+		return // Other errors say nothing about the PROXY protocol.
 	}
 	m.mu.Lock()
 	before := m.found[addr].mismatch

@@ -14,7 +14,7 @@ import (
 func TestAMismatchIsShownWhileItIsRecentAndOnlyOnce(t *testing.T) {
 	m := NewMismatches("emqx", (&testlog.Buffer{}).Logger())
 	mismatch := &probe.ProxyMismatch{Expects: true}
-	m.watch(&answering{err: mismatch}).Probe(t.Context(), "a:1")
+	m.recording(&answering{err: mismatch}).Probe(t.Context(), "a:1")
 	now := time.Now()
 	for _, c := range []struct {
 		addr, reason string
@@ -24,7 +24,7 @@ func TestAMismatchIsShownWhileItIsRecentAndOnlyOnce(t *testing.T) {
 		{"a:1", "", now, mismatch.Error()},
 		{"a:1", "full", now, "full; " + mismatch.Error()},
 		{"a:1", "probe failed: " + mismatch.Error(), now, "probe failed: " + mismatch.Error()},
-		{"a:1", "", now.Add(2 * recent), ""},
+		{"a:1", "", now.Add(2 * showMismatchFor), ""},
 		{"b:1", "", now, ""},
 	} {
 		if got := m.Explain(c.addr, c.reason, c.at); got != c.want {
@@ -39,7 +39,7 @@ func TestTheCheckAndPassiveHealthLogAMismatchOnce(t *testing.T) {
 	c := newCheck(&log, CheckSettings{Type: "mqtt"})
 	p := &answering{err: &probe.ProxyMismatch{Expects: true}}
 	c.probers[0] = p
-	verifier := c.mismatches.watch(p)
+	verifier := c.mismatches.recording(p)
 	for range 3 {
 		for _, ask := range []func(context.Context, string) error{c.Probe, verifier.Probe} {
 			if err := ask(t.Context(), "a:1"); !errors.Is(err, p.err) {
@@ -57,8 +57,8 @@ func TestTheLogNamesTheNodeOfAMismatch(t *testing.T) {
 	pool := balancer.New("emqx", balancer.Options{})
 	pool.Update([]balancer.Endpoint{{Addr: "a:1", Node: "node1"}})
 	m := NewMismatches("emqx", log.Logger()).WithNodesOf(pool)
-	m.learn("a:1", &probe.ProxyMismatch{Expects: true})
-	m.learn("a:1", nil)
+	m.record("a:1", &probe.ProxyMismatch{Expects: true})
+	m.record("a:1", nil)
 	if log.Count("node=node1") != 2 {
 		t.Error(&log)
 	}

@@ -11,23 +11,23 @@ import (
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-// Verifier probes endpoints that connections have trouble with. It asks an endpoint in the protocol of those connections, with
-// their dialler. A [Check] may ask something else of another port.
+// Verifier probes the endpoints at which clients' connections have failed. It uses the same protocol, port and dialler as those
+// connections, whereas the active health check ([Check]) may be configured with another protocol and port.
 type Verifier struct {
 	pool   *balancer.Pool
 	prober atomic.Pointer[balancer.Prober]
 }
 
-// VerifierSettings say how a [Verifier] asks.
+// VerifierSettings say how a [Verifier] probes.
 type VerifierSettings struct {
 	Protocol   proxy.Protocol
 	Dialer     dial.Dialer
-	Mismatches *Mismatches // learns what is found out about PROXY protocol
+	Mismatches *Mismatches // Records the endpoints for which send_proxy turns out to be wrong.
 }
 
 func NewVerifier(pool *balancer.Pool) *Verifier { return &Verifier{pool: pool} }
 
-// Configure sets how endpoints are asked. Probes under way go on with those before.
+// Configure replaces the settings. Probes in progress finish with the previous settings.
 func (v *Verifier) Configure(s VerifierSettings) {
 	prober := s.prober()
 	v.prober.Store(&prober)
@@ -49,9 +49,9 @@ func (v *Verifier) Probe(ctx context.Context, addr string) error {
 func (s VerifierSettings) prober() balancer.Prober {
 	switch s.Protocol {
 	case proxy.MQTT:
-		return s.Mismatches.watch(probe.Ping{Dialer: s.Dialer})
+		return s.Mismatches.recording(probe.Ping{Dialer: s.Dialer})
 	case proxy.MQTTOverWebSocket, proxy.HTTP:
-		return s.Mismatches.watch(probe.HTTP{Dialer: s.Dialer, AnyStatus: true, WebSocket: s.Protocol == proxy.MQTTOverWebSocket})
+		return s.Mismatches.recording(probe.HTTP{Dialer: s.Dialer, AnyStatus: true, WebSocket: s.Protocol == proxy.MQTTOverWebSocket})
 	case proxy.GRPC:
 		return probe.GRPC{Dialer: s.Dialer, AnyStatus: true}
 	}
