@@ -10,10 +10,11 @@ func (g *Gate) hooksForChallenge() challenge.Hooks {
 		hooks.Authenticate = hooks.Authenticate || observer.Authenticates()
 	}
 	for s, r := range g.reports {
-		if r.ended() {
+		if r.hasEnded() {
 			continue
 		}
-		hooks.Authenticate = hooks.Authenticate || r.Checks && !r.OnlyAuthorizes
+		isAboutAuthentication := r.Checks && !r.OnlyAuthorizes
+		hooks.Authenticate = hooks.Authenticate || isAboutAuthentication
 		switch {
 		case r.Stopped:
 		case r.Missing:

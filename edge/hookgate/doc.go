@@ -20,12 +20,12 @@
 //
 // # When a report ends
 //
-// An operator may remove hooks on purpose, and the nodes must then not stay excluded for ever. If the node loads its hooks again at the
-// same upstream, the report ends, even if the new list has no hook that checks clients. Three weaker signs count only once no node of the
-// cluster has such hooks any more:
+// An operator may remove hooks on purpose, and the nodes must then not stay excluded for ever. If the node fetches its list of hooks
+// again from the same hook upstream, the report ends, even if the new list has no hook that checks clients. Three weaker signs of a
+// deliberate removal count only when no node of the cluster has such hooks any more:
 //
 //   - The process that observed the node no longer serves those hooks.
-//   - The node loads a new list of hooks at a different upstream.
+//   - The node loads a new list of hooks from a different hook upstream.
 //   - The policy is [Avoid], and all nodes have lacked the hooks for five minutes.
 //
 // A report does not end merely because the process that made it is silent or has stopped. A crashed sidecar, for example, says nothing

@@ -6,45 +6,59 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
-// exchange writes the observations that are newer than their reports, and tells the observers what the reports add to them.
-func (g *Gate) exchange(now time.Time) {
+// A node's hook calls may be spread over several mqedge processes (members), so none of them sees everything. An observation is what one
+// hook upstream (observer) of this process knows about a node's hooks. A [report] is the latest such knowledge of all members, which they
+// share through the store. A node "loads" its hooks by calling OnProviderLoaded, whose response is the list of hooks.
+//
+// Hooks are Missing if the node has failed to load them or has Unloaded them. Edges then probe the node's endpoints (Probed), to find out
+// whether the node has simply Stopped.
+
+// syncReports stores new observations as reports, and passes what other members have reported on to the observers.
+func (g *Gate) syncReports(now time.Time) {
 	latest := make(map[subject]report)
 	g.observed = make(map[nodeID]bool)
 	for name, observer := range g.config.Observers {
 		for _, o := range observer.Observations() {
 			s := g.subjectOf(o)
 			g.observed[s.id()] = true
-			g.endAtFormerSources(s, o, name, now)
-			if outdated := inform(observer, o, g.reports[s], now); outdated {
+			g.endReportsAtOldAddresses(s, o, name, now)
+			if outdated := updateObserver(observer, o, g.reports[s], now); outdated {
 				continue
 			}
 			// A node lacks its hooks as long as one of several upstreams says so.
-			if other, found := latest[s]; !found || o.Missing && !other.Missing || o.Missing == other.Missing && o.At.After(other.At) {
+			other, found := latest[s]
+			isWorse := o.Missing && !other.Missing
+			isSameButNewer := o.Missing == other.Missing && o.At.After(other.At)
+			if !found || isWorse || isSameButNewer {
 				latest[s] = g.reportOf(s, o, name)
 			}
 		}
 	}
 	for s, r := range latest {
 		switch stored, found := g.reports[s]; {
-		case g.isNews(r, now):
-			g.write(r, now)
-		case found && stored.lacksLoadOf(r):
+		case g.replacesStored(r, now):
+			g.writeReport(r, now)
+		case found && stored.needsHookLoadFrom(r):
 			stored.Load = r.Load
-			g.write(stored, now)
-		case found && stored.Member == 0 && r.Member != 0: // Without an owner, nobody could retire it.
+			g.writeReport(stored, now)
+		case found && stored.Member == 0 && r.Member != 0:
+			// The report was written without gossip, or by an older version. Adopt it, because only its Member can retire it.
 			stored.Member, stored.Observer = r.Member, r.Observer
-			g.write(stored, now)
+			g.writeReport(stored, now)
 		}
 	}
 }
 
-// inform tells an observer what a report adds to its observation, and reports whether that is out of date.
-func inform(observer Observer, o exhook.Observation, r report, now time.Time) (outdated bool) {
+// updateObserver tells an observer what r says beyond the observer's own observation o. It returns true if r supersedes o.
+func updateObserver(observer Observer, o exhook.Observation, r report, now time.Time) (outdated bool) {
 	isNewer := r.At.After(o.At)
 	stoppedElsewhere := !o.Missing && r.Unloaded && r.Stopped
-	isGone := stoppedElsewhere || r.Replaced
-	// Probes renew the report of a node that runs. An old one would keep the observer from forgetting a node that has left the pools.
-	hasProbeResult := r.Probed && !o.At.After(r.At) && (r.Stopped || !r.isOld(now))
+	replacedByAnotherNode := r.Replaced
+	isGone := stoppedElsewhere || replacedByAnotherNode
+	// An observer never forgets a node that it believes to be running, so it must not get a stale result. While probes reach a node they
+	// renew its report, so an overdue report is stale.
+	probeStillValid := r.Stopped || !r.isDueForRenewal(now)
+	hasProbeResult := r.Probed && !o.At.After(r.At) && probeStillValid
 	gotCurrentList := r.Load.At.After(o.Load.At) && r.Load.List == o.CurrentList
 	switch {
 	case isNewer && isGone:
@@ -61,24 +75,27 @@ func inform(observer Observer, o exhook.Observation, r report, now time.Time) (o
 	return false
 }
 
-// lacksLoadOf reports whether another report has a later load. The calls of a node reach several members, but its load reaches only one.
-func (r report) lacksLoadOf(other report) bool {
+// needsHookLoadFrom reports whether other knows of a later OnProviderLoaded call than r. Only one member receives that call, so r may
+// lack it even if r is the newer report.
+func (r report) needsHookLoadFrom(other report) bool {
 	return !r.Missing && !r.Retired && other.Load.At.After(r.Load.At)
 }
 
+// reportOf converts an observation to a report, and keeps what only the stored report knows.
 func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report {
 	// The times are compared with those of other processes, so they must not have a monotonic reading.
 	r := report{subject: s, Cluster: o.Cluster, Source: o.Source.Unmap(), At: o.At.Round(0), Missing: o.Missing, Unloaded: o.Unloaded}
-	r.Member, r.Observer = g.self(), hash(observer)
+	r.Member, r.Observer = g.selfID(), hash(observer)
 	r.OnlyAuthorizes = o.OnlyAuthorizes
-	r.Probed, r.Stopped = o.Stopped, o.Stopped // After a restart, the observer may remember more than the store.
+	// o.Stopped comes from an earlier probe, so it implies Probed. After a restart, only the observer may still remember that probe.
+	r.Probed, r.Stopped = o.Stopped, o.Stopped
 	if stored, found := g.reports[s]; found {
 		r.FirstLoad = stored.FirstLoad
 		if stored.Probed && stored.At.Equal(r.At) { // The node may have no endpoint left at which to repeat the probe.
 			r.Probed, r.Stopped, r.Lapses = true, stored.Stopped, stored.Lapses
 		}
-	} else if !o.Missing && !s.Checks {
-		r.FirstLoad = o.LoadedAt.Round(0)
+	} else if hasNonAuthHooks := !o.Missing && !s.Checks; hasNonAuthHooks {
+		r.FirstLoad = o.LoadedAt.Round(0) // These hooks may have replaced the auth hooks; see [Gate.retire].
 	}
 	if !o.Missing {
 		r.Load = g.reports[s].Load
@@ -86,29 +103,31 @@ func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report
 			r.Load = o.Load
 		}
 	}
-	if member := g.member().Addr(); r.Source.IsLoopback() && member.IsValid() && !member.IsLoopback() {
-		r.Source = member // A sidecar has the address of its node.
+	if gossipIP := g.gossipAddr().Addr(); r.Source.IsLoopback() && gossipIP.IsValid() && !gossipIP.IsLoopback() {
+		r.Source = gossipIP // A sidecar has the address of its node.
 	}
 	if r.Missing && !r.Unloaded {
-		r.Lapses = r.At.Add(awaitLoad)
+		r.Lapses = r.At.Add(hookLoadWait) // Loading has failed, which excludes the node only for a limited time.
 	}
 	return r
 }
 
-// isNews reports whether r must replace the stored report. The calls of a node that is known to have its hooks only renew it.
-func (g *Gate) isNews(r report, now time.Time) bool {
+// replacesStored reports whether r must be written. Further calls from a node that is known to have its hooks normally cause only a
+// periodic renewal.
+func (g *Gate) replacesStored(r report, now time.Time) bool {
 	stored, found := g.reports[r.subject]
 	switch {
 	case !found:
 		return now.Sub(r.At) < reportLifetime
-	case stored.Retired, stored.local && g.shares(r.subject): // The hooks are served again, or sharing has begun since.
+	case stored.Retired, // mqedge had stopped serving the hooks, and serves them again.
+		stored.local && g.isGossiped(r.subject): // The stored report predates gossip.
 		return !r.At.Before(stored.At)
 	case !r.At.After(stored.At):
 		return false
 	}
 	// Members that see different sources must not overwrite each other's report at every call.
 	moved := r.Source != stored.Source && r.At.Sub(stored.At) > time.Minute
-	last := g.lastMatchOf(r.subject, now)
-	survivedOutage := last.mayHaveCrashed(stored) && !last.mayHaveCrashed(r)
-	return r.Missing || stored.Missing || moved || survivedOutage || stored.lacksLoadOf(r) || stored.isOld(now)
+	endpoints := g.lastMatchOf(r.subject, now)
+	calledAfterEndpointFailed := endpoints.mayHaveCrashed(stored) && !endpoints.mayHaveCrashed(r)
+	return r.Missing || stored.Missing || moved || calledAfterEndpointFailed || stored.needsHookLoadFrom(r) || stored.isDueForRenewal(now)
 }

@@ -13,14 +13,14 @@ type Withheld struct {
 	Node, Reason string
 }
 
-// Withheld returns these nodes by upstream, ordered by name.
+// Withheld returns the withheld, running nodes by upstream, ordered by name.
 func (g *Gate) Withheld() map[string][]Withheld {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	all := make(map[string][]Withheld)
-	for p, r := range g.excluded {
+	for ref, r := range g.excluded {
 		if r.Probed && !r.Stopped {
-			all[p.Upstream] = append(all[p.Upstream], Withheld{Node: r.Node, Reason: r.reason()})
+			all[ref.Upstream] = append(all[ref.Upstream], Withheld{Node: r.Node, Reason: r.reason()})
 		}
 	}
 	for upstream, nodes := range all {
@@ -30,7 +30,7 @@ func (g *Gate) Withheld() map[string][]Withheld {
 	return all
 }
 
-// poolNode is the node of an endpoint. It has the endpoint's host only with a loopback name, which other hosts may use too.
+// poolNode identifies the node of an endpoint. host is set only for a name such as emqx@127.0.0.1, which several hosts may use.
 type poolNode struct{ name, host string }
 
 func poolNodeOf(node, address string) poolNode {
@@ -40,37 +40,41 @@ func poolNodeOf(node, address string) poolNode {
 	return poolNode{name: node}
 }
 
-// exclude gives each pool its exclusions, and logs the changes.
-func (g *Gate) exclude(now time.Time) {
+// updateExclusions tells each pool which endpoints must get no new clients because their nodes lack their hooks, and logs the changes.
+func (g *Gate) updateExclusions(now time.Time) {
 	before := g.excluded
-	g.excluded = make(map[place]report)
+	g.excluded = make(map[endpointRef]report)
 	for name, u := range g.config.Upstreams {
 		byAddress, byNode := make(map[string]string), make(map[poolNode]string)
-		if u.Policy == Refuse || u.Policy == Avoid && !g.runsWithoutHooks(name, now) {
-			for s, all := range g.places {
-				for _, p := range all {
-					if r := g.reports[s]; p.Upstream == name && r.excludes(now) {
-						g.excluded[p] = r
-						byAddress[p.Address] = r.reason()
-						byNode[poolNodeOf(p.Node, p.Address)] = r.reason()
+		// With Avoid, the exclusions end once the operator seems to have removed the hooks from all nodes on purpose.
+		enforced := u.Policy == Refuse || u.Policy == Avoid && !g.exHookSeemsRemoved(name, now)
+		if enforced {
+			for subj, refs := range g.matched {
+				for _, ref := range refs {
+					if r := g.reports[subj]; ref.Upstream == name && r.excludes(now) {
+						g.excluded[ref] = r
+						byAddress[ref.Address] = r.reason()
+						byNode[poolNodeOf(ref.Node, ref.Address)] = r.reason()
 					}
 				}
 			}
 		}
 		delete(byNode, poolNode{})
-		// By its node, an endpoint that discovery adds later is excluded before its first client.
+		// byNode also covers an endpoint that discovery adds later, before that endpoint gets its first client.
 		reason := func(e balancer.Endpoint) string { return cmp.Or(byAddress[e.Addr], byNode[poolNodeOf(e.Node, e.Addr)]) }
-		u.Pool.Exclude(Kind, balancer.Exclusion{Reason: reason, Holds: u.Policy.Firmness()})
+		lastResortPolicy := u.Policy.Firmness()
+		u.Pool.Exclude(Kind, balancer.Exclusion{Reason: reason, Holds: lastResortPolicy})
 	}
-	for p, r := range g.excluded {
-		if _, wasExcluded := before[p]; !wasExcluded {
-			g.o.Log.Warn("endpoint is withheld until its EMQX node has loaded its hooks", "upstream", p.Upstream, "endpoint", p.Address,
-				"node", balancer.LogName(p.Node), "reason", r.reason())
+	for ref, r := range g.excluded {
+		if _, wasExcluded := before[ref]; !wasExcluded {
+			g.o.Log.Warn("endpoint is withheld until its EMQX node has loaded its hooks", "upstream", ref.Upstream, "endpoint", ref.Address,
+				"node", balancer.LogName(ref.Node), "reason", r.reason())
 		}
 	}
-	for p := range before {
-		if _, isExcluded := g.excluded[p]; !isExcluded {
-			g.o.Log.Info("endpoint is no longer withheld for missing hooks", "upstream", p.Upstream, "endpoint", p.Address, "node", balancer.LogName(p.Node))
+	for ref := range before {
+		if _, isExcluded := g.excluded[ref]; !isExcluded {
+			g.o.Log.Info("endpoint is no longer withheld for missing hooks", "upstream", ref.Upstream, "endpoint", ref.Address,
+				"node", balancer.LogName(ref.Node))
 		}
 	}
 }

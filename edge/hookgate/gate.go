@@ -15,7 +15,7 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// stepEvery bounds the delay for changes that wake nobody, such as a new endpoint.
+// stepEvery is the interval of [Gate.step]. It bounds the delay for changes that trigger no step, such as a new endpoint.
 const stepEvery = 500 * time.Millisecond
 
 // Policy is what an upstream does with the endpoint of a node without hooks. The values are those of health.without_hooks.
@@ -40,21 +40,23 @@ type Options struct {
 // Config is what a reload can change.
 type Config struct {
 	Observers map[string]Observer // By the name of their upstream.
-	Upstreams map[string]Upstream // Those whose endpoints may be EMQX nodes.
+	Upstreams map[string]Upstream // The upstreams whose endpoints may be EMQX nodes.
 	// Member returns the gossip address of this process. It is nil if the process shares no health reports.
 	Member func() netip.AddrPort
-	Host   string // Its gossip name without the time of its start.
+	Host   string // The gossip name of this process, without its start time.
 	// Announcers returns the addresses of the members that announce each endpoint, by its address. It may be nil.
 	Announcers func() map[string][]netip.Addr
 }
 
-// Observer is an upstream of hooks; see [exhook.Upstream].
+// Observer is a hook upstream. It relays the nodes' hook calls, so it sees which nodes have their hooks. See [exhook.Upstream].
 type Observer interface {
 	Observations() []exhook.Observation
-	MayCheckClients() bool
-	Authenticates() bool
+	MayCheckClients() bool // Its hooks include client.authenticate or client.authorize, or are still unknown.
+	Authenticates() bool   // Its hooks are known to include client.authenticate.
+
+	// These methods tell the observer what other processes or probes have found out about the node of o.
 	NodeLoadedElsewhere(o exhook.Observation, at time.Time)
-	NodeGotList(o exhook.Observation, l exhook.Load)
+	NodeGotList(o exhook.Observation, hookList exhook.Load)
 	NodeGone(o exhook.Observation, at time.Time)
 	NodeRuns(o exhook.Observation, runs bool)
 }
@@ -71,30 +73,31 @@ func (p Policy) Firmness() balancer.Firmness {
 type Upstream struct {
 	Pool   *balancer.Pool
 	Policy Policy
-	Prober balancer.Prober // If it connects as a client, a node with hooks calls them.
+	Prober balancer.Prober // Probes nodes without hooks. An MQTT login makes a node call its hooks, which shows if it has regained them.
 }
 
-// Gate excludes the endpoints of EMQX nodes that lack their hooks. It is safe for concurrent use.
+// Gate keeps new clients away from EMQX nodes that lack their hooks. It holds a [report] for each subject (a node and a kind of hooks),
+// and excludes the endpoints of the nodes whose authentication or authorization hooks are missing. It is safe for concurrent use.
 type Gate struct {
-	o                         Options
-	wake, newNames, unloading chan struct{}
+	o                                  Options
+	wake, resolveNow, probeUnloadedNow chan struct{}
 
-	mu         sync.Mutex
-	config     Config
-	reports    map[subject]report     // As of the latest step.
-	places     map[subject][]place    // The endpoints that each node is certainly matched to.
-	former     map[subject][]place    // The last endpoints of the nodes that have no match any more.
-	observed   map[nodeID]bool        // The nodes that the observers of this process know.
-	resolved   map[string][]string    // The addresses of host names.
-	networks   []netip.Prefix         // The latest result of Options.OwnNetworks.
-	excluded   map[place]report       // With the reports that exclude them.
-	unmatched  map[string][]Unmatched // By upstream.
-	complained time.Time              // About the store.
+	mu               sync.Mutex
+	config           Config
+	reports          map[subject]report        // As of the latest step.
+	matched          map[subject][]endpointRef // The endpoints that each node is certainly matched to.
+	formerEndpoints  map[subject][]endpointRef // The last endpoints of the nodes that have no match any more.
+	observed         map[nodeID]bool           // The nodes that the observers of this process know.
+	resolved         map[string][]string       // The addresses of host names.
+	ownNetworks      []netip.Prefix            // The latest result of Options.OwnNetworks.
+	excluded         map[endpointRef]report    // The excluded endpoints, each with the report that excludes it.
+	unmatched        map[string][]Unmatched    // By upstream.
+	lastStoreWarning time.Time
 }
 
 // New returns a gate without upstreams.
 func New(o Options) *Gate {
-	return &Gate{o: o, wake: make(chan struct{}, 1), newNames: make(chan struct{}, 1), unloading: make(chan struct{}, 1)}
+	return &Gate{o: o, wake: make(chan struct{}, 1), resolveNow: make(chan struct{}, 1), probeUnloadedNow: make(chan struct{}, 1)}
 }
 
 // Configure replaces the configuration, and returns when the pools have their exclusions.
@@ -106,7 +109,7 @@ func (g *Gate) Configure(c Config) {
 			u.Pool.Exclude(Kind, balancer.Exclusion{})
 		}
 	}
-	g.config, g.networks = c, g.o.OwnNetworks()
+	g.config, g.ownNetworks = c, g.o.OwnNetworks()
 	g.step(time.Now())
 }
 
@@ -126,25 +129,25 @@ func (g *Gate) Nodes() map[[2]string][]string {
 	defer g.mu.Unlock()
 	nodes := make(map[[2]string][]string)
 	for s := range g.reports {
-		for _, p := range g.lastPlaces(s) {
-			endpoint := [2]string{p.Upstream, p.Address}
+		for _, ref := range g.lastEndpoints(s) {
+			endpoint := [2]string{ref.Upstream, ref.Address}
 			nodes[endpoint] = append(nodes[endpoint], s.Node)
 		}
 	}
 	return nodes
 }
 
-// Reported returns the upstreams of hooks at which a node is known to have asked for its hooks or called them. A report of another member
-// counts for all of them, because the names of upstreams need not agree between members.
+// Reported returns the hook upstreams that some node is known to have used. A report of another member counts for all of them,
+// because the names of upstreams need not agree between members.
 func (g *Gate) Reported() map[string]bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	reported, self := make(map[string]bool), g.self()
+	reported, self := make(map[string]bool), g.selfID()
 	for name := range g.config.Observers {
 		observer := hash(name)
 		for _, r := range g.reports {
 			applies := r.Member != self || r.Observer == observer
-			if applies && !r.ended() && !g.isPrivateToAnotherHost(r) {
+			if applies && !r.hasEnded() && !g.isPrivateToAnotherHost(r) {
 				reported[name] = true
 				break
 			}
@@ -153,9 +156,10 @@ func (g *Gate) Reported() map[string]bool {
 	return reported
 }
 
-// isPrivateToAnotherHost reports whether a node with a loopback name neither calls this process nor serves its clients.
+// isPrivateToAnotherHost reports whether a node with a name such as emqx@127.0.0.1 has nothing to do with this process: it sends its hook
+// calls only to other processes, and matches no endpoint here.
 func (g *Gate) isPrivateToAnotherHost(r report) bool {
-	return g.isKnownOnlyByHost(r) && len(g.lastPlaces(r.subject)) == 0
+	return g.isLoopbackNodeOfOtherMember(r) && len(g.lastEndpoints(r.subject)) == 0
 }
 
 // Resolved returns the addresses of the host names that matches depend on, for the process that replaces this one.
@@ -179,8 +183,8 @@ func (g *Gate) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(func() { repeat(ctx, probeEvery, nil, g.probeAll) })
-	all.Go(func() { g.probeStopping(ctx) })
-	all.Go(func() { repeat(ctx, resolveEvery, g.newNames, g.resolveAll) })
+	all.Go(func() { g.probeAfterUnloads(ctx) })
+	all.Go(func() { repeat(ctx, resolveEvery, g.resolveNow, g.resolveAll) })
 	for interval := stepEvery; ; {
 		select {
 		case <-ctx.Done():
@@ -198,21 +202,21 @@ func (g *Gate) Run(ctx context.Context) {
 	}
 }
 
-// step needs g.mu.
+// step brings the reports up to date, matches their nodes to endpoints, and recomputes all exclusions from scratch. It needs g.mu.
 func (g *Gate) step(now time.Time) {
-	g.reports = g.read(now)
-	g.exchange(now)
+	g.reports = g.readReports(now)
+	g.syncReports(now)
 	g.retire(now)
 	g.matchAll(now)
-	g.exclude(now)
+	g.updateExclusions(now)
 	g.o.Observed(g.hooksForChallenge())
 	if len(g.justUnloaded(now)) > 0 {
-		beat.Wake(g.unloading)
+		beat.Wake(g.probeUnloadedNow)
 	}
 }
 
-// member returns the gossip address of this process, or zero if it shares no reports or does not listen yet.
-func (g *Gate) member() netip.AddrPort {
+// gossipAddr returns the gossip address of this process, or zero if it shares no reports or does not listen yet.
+func (g *Gate) gossipAddr() netip.AddrPort {
 	if g.config.Member == nil {
 		return netip.AddrPort{}
 	}

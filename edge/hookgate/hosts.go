@@ -8,18 +8,20 @@ import (
 	"strings"
 )
 
-// This file says which hosts endpoints and nodes are on. A host is a name, an IP address, or one of these two constants.
+// This file works out which hosts endpoints and nodes are on, so that a node can be matched to an endpoint not labelled with its name.
+// A host is a name, an IP address, or one of these two markers.
 const (
 	thisHost  = "this host"      // Any address of the host on which this process runs.
-	localhost = "this localhost" // Any of the usual ways in which that host refers to itself.
+	localhost = "this localhost" // Only the usual loopback addresses, such as 127.0.0.1; see isLocalhost.
 )
 
-// endpoints returns the endpoints of all upstreams, and has the host names of endpoints and nodes resolved.
+// endpoints returns the endpoints of all upstreams. It also requests background DNS lookups for the hosts of endpoints and nodes.
 func (g *Gate) endpoints() (all []*endpoint) {
 	var names []string
 	var announcers map[string][]netip.Addr
 	for s := range g.reports {
 		names = append(names, s.hostInName())
+		// s.Host may be a gossip address, which can be matched to the endpoints that are announced from there.
 		if s.Host.IsValid() && announcers == nil && g.config.Announcers != nil {
 			announcers = g.config.Announcers()
 		}
@@ -31,7 +33,7 @@ func (g *Gate) endpoints() (all []*endpoint) {
 			for _, member := range announcers[status.Address] { // A host may gossip at another address than that of its endpoints.
 				hosts = append(hosts, member.String())
 			}
-			if slices.ContainsFunc(hosts, g.isOwn) {
+			if slices.ContainsFunc(hosts, g.isThisHost) {
 				hosts = append(hosts, thisHost)
 			}
 			if isLocalhost(host) {
@@ -41,42 +43,45 @@ func (g *Gate) endpoints() (all []*endpoint) {
 			all = append(all, &endpoint{EndpointStatus: status, upstream: name, hosts: hosts})
 		}
 	}
-	g.needNames(names)
+	g.setNamesToResolve(names)
 	return all
 }
 
-// hostsOfNode returns where a node may run, beginning with the best evidence. The first entry that has an endpoint decides.
+// hostsOfNode returns where a node may run, judging by the host in its name and the address that its hook calls come from. Each entry lists
+// the aliases of one host, with the best evidence first. The first entry that has an endpoint decides.
 func (g *Gate) hostsOfNode(r report) [][]string {
-	inName, caller := g.aliases(r.hostInName()), cmp.Or(r.Host, r.Source)
-	callsFromHere := !caller.IsValid() || g.isOwn(caller.String())
+	hostInName := g.aliases(r.hostInName())
+	// Source is where the calls come from. Host is set only for a loopback name, and is how other processes know that source.
+	caller := cmp.Or(r.Host, r.Source)
+	callsFromHere := !caller.IsValid() || g.isThisHost(caller.String()) // An unknown caller counts as local.
 	_, err := netip.ParseAddr(r.hostInName())
 	switch nameHasAddress := err == nil; {
-	case isLoopbackName(r.Node) && !callsFromHere:
+	case isLoopbackName(r.Node) && !callsFromHere: // For example, emqx@127.0.0.1 calls from 10.0.0.2.
 		return [][]string{{caller.String()}}
-	case slices.ContainsFunc(inName, isLocalhost) && callsFromHere: // For example, emqx@127.0.0.1 is listed as 10.0.0.1:1883.
+	case slices.ContainsFunc(hostInName, isLocalhost) && callsFromHere: // For example, emqx@127.0.0.1 is listed as 10.0.0.1:1883.
 		return [][]string{{localhost}, {thisHost}}
-	case slices.ContainsFunc(inName, g.isOwn) && callsFromHere: // For example, emqx@10.0.0.1 is listed as 127.0.0.1:1883.
-		return [][]string{inName, {localhost}}
-	case nameHasAddress, isLocalhost(caller.String()): // Every local process calls from there, and so does a tunnel.
-		return [][]string{inName}
+	case slices.ContainsFunc(hostInName, g.isThisHost) && callsFromHere: // For example, emqx@10.0.0.1 is listed as 127.0.0.1:1883.
+		return [][]string{hostInName, {localhost}}
+	case nameHasAddress, isLocalhost(caller.String()): // A call from localhost is no evidence: it may be any local process, or a tunnel.
+		return [][]string{hostInName}
 	}
-	return [][]string{inName, {caller.String()}} // The name of a container or a pod often cannot be resolved here.
+	return [][]string{hostInName, {caller.String()}} // The name of a container or a pod often cannot be resolved here.
 }
 
-// isBoundToHost reports whether a node's name means nothing on other hosts. That holds for a loopback name, unless the node calls this
-// process from elsewhere: its calls may then pass through NAT, which hides its host.
-func (g *Gate) isBoundToHost(r report) bool {
-	return g.isKnownOnlyByHost(r) || r.Host.IsValid() && g.isOwn(r.Host.String())
+// matchesOnlyOnItsHost reports whether a node with a name such as emqx@127.0.0.1 may only match endpoints on r.Host. It is false if the
+// node calls this very process from another host, because NAT may then hide the node's address.
+func (g *Gate) matchesOnlyOnItsHost(r report) bool {
+	return g.isLoopbackNodeOfOtherMember(r) || r.Host.IsValid() && g.isThisHost(r.Host.String())
 }
 
 // aliases returns a host with its addresses.
 func (g *Gate) aliases(host string) []string { return append([]string{host}, g.resolved[host]...) }
 
-func (g *Gate) isOwn(host string) bool {
+func (g *Gate) isThisHost(host string) bool {
 	ip, _ := netip.ParseAddr(host)
-	isOnInterface := slices.ContainsFunc(g.networks, func(network netip.Prefix) bool { return network.Addr() == ip })
+	isOnInterface := slices.ContainsFunc(g.ownNetworks, func(network netip.Prefix) bool { return network.Addr() == ip })
 	// Behind NAT, no interface has the gossip address.
-	return isLoopback(host) || isOnInterface || ip.IsValid() && ip == g.member().Addr()
+	return isLoopback(host) || isOnInterface || ip.IsValid() && ip == g.gossipAddr().Addr()
 }
 
 func hostOf(address string) string {

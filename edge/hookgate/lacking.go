@@ -1,35 +1,37 @@
 package hookgate
 
-// Lacking returns the endpoints whose nodes are reported to lack their hooks, by upstream and address, with the reason. Unlike an
-// exclusion, that does not lapse, does not depend on the upstream's policy, and also covers hooks that check nobody.
+// Lacking returns the endpoints whose nodes are reported to lack their hooks, by upstream and address, with the reason. It may list more
+// endpoints than the gate withholds from clients: it has no time limit, ignores the upstream's policy, and covers all hooks, not only the
+// auth hooks (client.authenticate and client.authorize).
 func (g *Gate) Lacking() map[[2]string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	lacking := make(map[[2]string]string)
-	for s, r := range g.reports {
-		if !r.Missing || !g.isExpected(r) {
+	for subj, r := range g.reports {
+		if !r.Missing || !g.shouldHaveHooks(r) {
 			continue
 		}
-		for _, p := range g.places[s] {
-			lacking[[2]string{p.Upstream, p.Address}] = r.reason()
+		for _, ref := range g.matched[subj] {
+			lacking[[2]string{ref.Upstream, ref.Address}] = r.reason()
 		}
 	}
 	return lacking
 }
 
-// isExpected reports whether a node should have the hooks of a report. A report about hooks that check clients ends when they are no
-// longer expected. Other reports stay, so they count only while another node has such hooks, and this one has loaded no new list.
-func (g *Gate) isExpected(r report) bool {
-	if r.Checks {
-		return true
+// shouldHaveHooks reports whether r's node is still meant to have the hooks that r says are missing. The operator may have removed them.
+func (g *Gate) shouldHaveHooks(r report) bool {
+	if isAboutAuthHooks := r.Checks; isAboutAuthHooks {
+		return true // A report about auth hooks is ended when they are removed; see retire.go.
 	}
-	checking := g.reports[subject{Node: r.Node, Host: r.Host, Checks: true}]
-	if checking.Load.At.After(r.At) {
-		return false
+	// A node has a separate report about its non-auth hooks. That one is not ended in this way, so look for signs of a removal here.
+	authReport := g.reports[r.authReportKey()]
+	if authReport.Load.At.After(r.At) {
+		return false // The node has since loaded a list with auth hooks, which presumably replaces the missing list.
 	}
+	// The hooks are still in use if another node of the cluster has non-auth hooks.
 	for _, other := range g.reports {
-		hasSuchHooks := !other.Checks && !other.Missing && !other.Retired
-		if hasSuchHooks && other.clusterID() == r.clusterID() {
+		hasNonAuthHooks := !other.Checks && !other.Missing && !other.Retired
+		if hasNonAuthHooks && other.clusterID() == r.clusterID() {
 			return true
 		}
 	}

@@ -9,54 +9,61 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// lastMatchKind is that of the local records which carry a [lastMatch] across upgrades and restarts.
+// The gate gets a [report] about the hooks of each EMQX node, and matches the node to its endpoints in order to withhold them (match.go).
+
+// lastMatchKind is the kind of the records that carry a [lastMatch] across upgrades and restarts. They are local, not gossiped.
 const lastMatchKind = "node_endpoints"
 
-// lastMatch is where a node was last matched. Discovery removes the endpoints of a node that stops, often before the node unloads its
-// hooks, and only a probe at its former address shows that it has stopped. Other versions read this value, so its format must stay compatible.
+// lastMatch holds the endpoints that a node was last matched to. Discovery removes the endpoints of a node that stops, often before the
+// node unloads its hooks, and only a probe at its former address shows that it has stopped. Other versions read this value, so its format
+// must stay compatible.
 type lastMatch struct {
-	Places []place `json:"places"`
-	// DownAt is when one of the places went down while it was the node's. Older versions leave it out.
+	Places []endpointRef `json:"places"` // The endpoints.
+	// DownAt is when one of these endpoints went down while it belonged to the node. Older versions leave it out.
 	DownAt time.Time `json:"down_at,omitzero"`
 
 	until time.Time // When the record ends.
 }
 
 // mayHaveCrashed reports whether the node's endpoint has gone down since the node's latest report. A node that crashes does not unload
-// its hooks, so that is the only sign that the node may have left its address to another.
+// its hooks, so this is the only sign that a different node may now be at its address.
 func (m lastMatch) mayHaveCrashed(r report) bool { return m.DownAt.After(r.At) }
 
-// place is an endpoint of an upstream.
-type place struct {
+// endpointRef identifies an endpoint of an upstream.
+type endpointRef struct {
 	Upstream string `json:"upstream"`
 	Address  string `json:"address"`
 	Node     string `json:"node,omitempty"` // It is "" if the endpoint is its own node.
 }
 
-// rememberMatches stores the matches that have changed, and gives each node without a match its former places.
+// rememberMatches stores the matches that have changed, and looks up the former endpoints of each node without a match.
 func (g *Gate) rememberMatches(endpoints []*endpoint, now time.Time) {
-	g.former = make(map[subject][]place)
+	g.formerEndpoints = make(map[subject][]endpointRef)
+	// An endpoint that merely refuses new clients, as a full node does, has not crashed.
 	down := slicesx.Filter(endpoints, func(e *endpoint) bool { return !e.Up && !e.Refusing })
-	for s, places := range g.places {
+	for s, refs := range g.matched {
 		r, last := g.reports[s], g.lastMatchOf(s, now)
-		current := lastMatch{Places: places, DownAt: downSince(down, places)}
-		seemsToCrash := current.mayHaveCrashed(r) && !last.mayHaveCrashed(r)
-		if !seemsToCrash {
+		current := lastMatch{Places: refs, DownAt: downSince(down, refs)}
+		newlyDown := current.mayHaveCrashed(r) && !last.mayHaveCrashed(r)
+		if !newlyDown {
 			current.DownAt = last.DownAt
 		}
+		// A node can have two reports, one for its auth hooks (Checks) and one for its other hooks, but it has only one lastMatch.
+		storedWithAuthReport := !s.Checks && len(g.matched[s.authReportKey()]) > 0
 		switch {
-		case len(places) == 0:
-			g.former[s] = last.Places
-		case !s.Checks && len(g.places[subject{Node: s.Node, Host: s.Host, Checks: true}]) > 0: // The node's other report writes the record.
-		case seemsToCrash, !slices.Equal(places, last.Places), last.until.Before(r.until):
-			g.store(records.Record{Kind: lastMatchKind, Key: s.id().key(), Local: true, Until: r.until}, s.Node, current, now)
+		case len(refs) == 0:
+			g.formerEndpoints[s] = last.Places
+		case storedWithAuthReport:
+		case newlyDown, !slices.Equal(refs, last.Places), last.until.Before(r.until):
+			g.writeRecord(records.Record{Kind: lastMatchKind, Key: s.id().key(), Local: true, Until: r.until}, s.Node, current, now)
 		}
 	}
 }
 
 // lastMatchOf returns the stored match of a node, or zero.
 func (g *Gate) lastMatchOf(s subject, now time.Time) (last lastMatch) {
-	record, found := g.o.Store.Get(lastMatchKind, s.id().key(), true, now)
+	const local = true
+	record, found := g.o.Store.Get(lastMatchKind, s.id().key(), local, now)
 	if !found || json.Unmarshal(record.Value, &last) != nil {
 		return lastMatch{}
 	}
@@ -64,15 +71,17 @@ func (g *Gate) lastMatchOf(s subject, now time.Time) (last lastMatch) {
 	return last
 }
 
-// downSince returns when the latest of the places went down, or zero if none is among the endpoints that are down.
-func downSince(down []*endpoint, places []place) (latest time.Time) {
+// downSince returns the latest time at which one of refs went down, or zero if none of them is in down.
+func downSince(down []*endpoint, refs []endpointRef) (latest time.Time) {
 	for _, e := range down {
-		if slices.Contains(places, e.place()) && e.DownSince.After(latest) {
+		if slices.Contains(refs, e.ref()) && e.DownSince.After(latest) {
 			latest = e.DownSince
 		}
 	}
 	return latest
 }
 
-// lastPlaces returns the endpoints of a node, or its former ones if it has none.
-func (g *Gate) lastPlaces(s subject) []place { return slices.Concat(g.places[s], g.former[s]) }
+// lastEndpoints returns the endpoints of a node, or its former ones if it has none.
+func (g *Gate) lastEndpoints(s subject) []endpointRef {
+	return slices.Concat(g.matched[s], g.formerEndpoints[s])
+}

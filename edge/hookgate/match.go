@@ -15,7 +15,7 @@ import (
 //   - by name: the operator has given the endpoints the node's name, or their container has it in its environment
 //   - by host: the endpoints are the only ones on the node's host, and no other node is known there
 //
-// A wrong match would withhold a healthy node, so a node stays unmatched in any other case. The password challenge needs no match.
+// A wrong match would withhold a healthy node, so a node stays unmatched in any other case.
 
 // endpoint is an endpoint of an upstream, with the hosts that it is on.
 type endpoint struct {
@@ -24,13 +24,16 @@ type endpoint struct {
 	hosts    []string
 }
 
-func (e *endpoint) place() place { return place{e.upstream, e.Address, e.Node} }
+func (e *endpoint) ref() endpointRef {
+	return endpointRef{Upstream: e.upstream, Address: e.Address, Node: e.Node}
+}
 
-// names returns the names that the operator or a container's environment have given the endpoint. Some may be empty.
+// names returns the endpoint's own name, mqedge's name for its node, and EMQX's name for that node. Some may be empty.
 func (e *endpoint) names() []string { return []string{e.Name, e.Node, e.EMQXName} }
 
-// namesAnotherNode reports whether the endpoint has a full EMQX name that differs before the @. The part after it does not count, because
-// operators write a host in several ways. The node of a container, CONTAINER@HOST, only looks like an EMQX name.
+// namesAnotherNode reports whether the endpoint has a name such as emqx2@host, while the node of s is emqx1@host. Hosts are not
+// compared, because operators write them in several ways. A name with e.Name before the @ is ignored: for a container, e.Node is
+// CONTAINER@HOST, which only looks like an EMQX name.
 func (e *endpoint) namesAnotherNode(s subject) bool {
 	return slices.ContainsFunc(e.names(), func(name string) bool {
 		short, _, isFull := strings.Cut(name, "@")
@@ -43,14 +46,14 @@ type candidate struct {
 	report
 	named  []*endpoint // The endpoints that have its name.
 	onHost []*endpoint // The endpoints on its host.
-	rank   int         // Which of [Gate.hostsOfNode] that host is. A lower rank is better evidence.
+	rank   int         // The index of that host in the result of [Gate.hostsOfNode]. A lower rank is better evidence.
 	// mayBeGone means that the node has stopped or may have crashed since its report, so another node may have got its address.
 	mayBeGone bool
 }
 
 // matchAll finds the endpoints of each node, and the nodes that have none although they lack their hooks.
 func (g *Gate) matchAll(now time.Time) {
-	g.places, g.former, g.unmatched = make(map[subject][]place), nil, nil
+	g.matched, g.formerEndpoints, g.unmatched = make(map[subject][]endpointRef), nil, nil
 	if len(g.reports) == 0 || len(g.config.Upstreams) == 0 {
 		return
 	}
@@ -59,14 +62,14 @@ func (g *Gate) matchAll(now time.Time) {
 	byHost := indexBy(endpoints, func(e *endpoint) []string { return e.hosts })
 	var candidates []candidate
 	for _, r := range g.reports {
-		if !r.ended() {
+		if !r.hasEnded() {
 			c := g.candidateOf(r, byName, byHost)
-			c.mayBeGone = r.hasStoppedSince() || g.lastMatchOf(r.subject, now).mayHaveCrashed(r)
+			c.mayBeGone = r.wasEverFoundStopped() || g.lastMatchOf(r.subject, now).mayHaveCrashed(r)
 			candidates = append(candidates, c)
 		}
 	}
 	for _, c := range candidates {
-		g.places[c.subject] = placesOf(ifOneNode(c.ownEndpoints(candidates)), byName)
+		g.matched[c.subject] = refsWithSiblings(dropAmbiguous(c.ownEndpoints(candidates)), byName)
 	}
 	g.rememberMatches(endpoints, now)
 	g.unmatched = g.findUnmatched(candidates, endpoints)
@@ -86,45 +89,47 @@ func (g *Gate) candidateOf(r report, byName, byHost map[string][]*endpoint) cand
 		// Several hosts can have a node of one name, such as emqx@127.0.0.1, so the endpoints on the node's own host come first.
 		c.named = append(c.named, withName(there, r.Node)...)
 	}
-	if len(c.named) == 0 && !g.isBoundToHost(r) {
+	if len(c.named) == 0 && !g.matchesOnlyOnItsHost(r) { // Try the name on any host.
 		c.named = byName[r.Node]
 	}
-	if len(c.named) == 0 {
-		c.named = slicesx.Filter(withName(c.onHost, r.shortName()), func(e *endpoint) bool { return !strings.Contains(e.EMQXName, "@") })
+	if len(c.named) == 0 { // A container's environment may have only the part before the @.
+		lacksFullName := func(e *endpoint) bool { return !strings.Contains(e.EMQXName, "@") }
+		c.named = slicesx.Filter(withName(c.onHost, r.shortName()), lacksFullName)
 	}
 	return c
 }
 
 // ownEndpoints returns the endpoints that have the node's name. In an upstream without any, it returns the endpoints on the node's host,
-// unless another node may be there.
+// unless another node may be there. It returns nothing if the node may be gone, and another node has a better claim to its named endpoints.
 func (c candidate) ownEndpoints(all []candidate) []*endpoint {
 	if len(c.named)+len(c.onHost) == 0 {
 		return nil
 	}
-	unnamed := slicesx.Filter(c.onHost, func(e *endpoint) bool {
+	byHostOnly := slicesx.Filter(c.onHost, func(e *endpoint) bool {
 		return !slices.ContainsFunc(c.named, func(named *endpoint) bool { return named.upstream == e.upstream })
 	})
-	hasRival := slices.ContainsFunc(unnamed, func(e *endpoint) bool { return e.namesAnotherNode(c.subject) })
+	hasRival := slices.ContainsFunc(byHostOnly, func(e *endpoint) bool { return e.namesAnotherNode(c.subject) })
 	for _, other := range all {
 		switch {
 		case other.id() == c.id():
-		case overlap(other.named, c.named): // Both names fit, as after emqx2@10.0.0.2 was renamed to emqx2@host2.
+		case overlap(other.named, c.named): // An endpoint matches both nodes by name, as after emqx2@10.0.0.2 was renamed to emqx2@host2.
 			if c.mayBeGone && !c.outranks(other) {
 				return nil
 			}
-		case overlap(other.named, unnamed):
+		case overlap(other.named, byHostOnly):
 			hasRival = true
-		case overlap(other.onHost, unnamed):
+		case overlap(other.onHost, byHostOnly):
 			hasRival = hasRival || !c.outranks(other)
 		}
 	}
 	if hasRival {
 		return c.named
 	}
-	return slices.Concat(c.named, unnamed)
+	return slices.Concat(c.named, byHostOnly)
 }
 
-// outranks reports whether a host belongs to this node rather than to another. A node that is gone leaves its address to the next one.
+// outranks reports whether c has a better claim than other to endpoints that both could match. A node that may be gone loses to one that
+// is not, because the latter may have taken over its address.
 func (c candidate) outranks(other candidate) bool {
 	switch {
 	case other.mayBeGone:
@@ -135,8 +140,8 @@ func (c candidate) outranks(other candidate) bool {
 	return c.rank < other.rank
 }
 
-// ifOneNode returns the endpoints of each upstream in which they are all one node's.
-func ifOneNode(endpoints []*endpoint) []*endpoint {
+// dropAmbiguous groups the endpoints by upstream, and drops each group that spans several nodes.
+func dropAmbiguous(endpoints []*endpoint) []*endpoint {
 	return slicesx.Filter(endpoints, func(e *endpoint) bool {
 		return !slices.ContainsFunc(endpoints, func(other *endpoint) bool {
 			sameNode := other == e || e.Node != "" && other.Node == e.Node
@@ -145,20 +150,20 @@ func ifOneNode(endpoints []*endpoint) []*endpoint {
 	})
 }
 
-// placesOf returns the places of endpoints, and of the other ports of their nodes in any upstream.
-func placesOf(endpoints []*endpoint, byName map[string][]*endpoint) (places []place) {
+// refsWithSiblings returns references to the endpoints, and to the other endpoints of their nodes in any upstream.
+func refsWithSiblings(endpoints []*endpoint, byName map[string][]*endpoint) (refs []endpointRef) {
 	for _, e := range endpoints {
-		places = append(places, e.place())
+		refs = append(refs, e.ref())
 		for _, other := range byName[e.Node] {
 			if other.Node == e.Node && !isLoopbackName(e.Node) {
-				places = append(places, other.place())
+				refs = append(refs, other.ref())
 			}
 		}
 	}
-	slices.SortFunc(places, func(a, b place) int {
+	slices.SortFunc(refs, func(a, b endpointRef) int {
 		return cmp.Or(cmp.Compare(a.Upstream, b.Upstream), cmp.Compare(a.Address, b.Address))
 	})
-	return slices.Compact(places)
+	return slices.Compact(refs)
 }
 
 func overlap(a, b []*endpoint) bool {

@@ -12,50 +12,55 @@ import (
 )
 
 const (
-	probeEvery   = 5 * time.Second
-	resolveEvery = 30 * time.Second
-	queryTimeout = 2 * time.Second // For one probe or DNS query.
-	maxQueries   = 16              // At a time.
+	probeEvery           = 5 * time.Second
+	resolveEvery         = 30 * time.Second
+	queryTimeout         = 2 * time.Second // For one probe or DNS query.
+	maxConcurrentQueries = 16
 )
 
 // probeTarget is a node without hooks.
 type probeTarget struct {
-	report   report
-	places   []place
-	onlyStop bool // The probe can only show that the node has stopped. A response proves nothing.
+	report         report
+	endpoints      []endpointRef
+	ignoreResponse bool // The probe can only show that the node has stopped. A response proves nothing.
 }
 
-// probeAll probes the endpoints of the nodes without hooks. Discovery removes the endpoints of a node that stops, so former ones are probed
-// too, but whatever responds there may be another node.
+// probeAll finds out whether the nodes without hooks still run, because EMQX unloads its hooks in the same way when it stops and when its
+// exhook is disabled. Discovery removes the endpoints of a node that stops, so former endpoints are probed too. A response there is
+// ignored, because it may come from another node.
+//
+// The result matters because only a running node needs the operator's attention, and a stopped node's address may go to another node.
 func (g *Gate) probeAll(ctx context.Context) {
 	g.mu.Lock()
 	var targets []probeTarget
 	var replaced []report
 	for s, r := range g.reports {
-		hasLostMatch := len(g.former[s]) > 0
+		lacksHooks := r.Missing
+		endpointsAreGone := len(g.formerEndpoints[s]) > 0
 		switch {
-		case !r.Missing, hasLostMatch && r.Stopped:
-		case hasLostMatch && r.hasStoppedSince(): // What has responded since that stop was the next node at its address.
+		case !lacksHooks, endpointsAreGone && r.Stopped: // There is nothing to find out.
+		case endpointsAreGone && r.wasEverFoundStopped():
+			// The node was found stopped, and later its address responded again. That was a different node, so mark this one as stopped again.
 			replaced = append(replaced, r)
 		default:
-			targets = append(targets, probeTarget{report: r, places: g.lastPlaces(s), onlyStop: hasLostMatch})
+			targets = append(targets, probeTarget{report: r, endpoints: g.lastEndpoints(s), ignoreResponse: endpointsAreGone})
 		}
 	}
 	g.mu.Unlock()
 	for _, r := range replaced {
-		g.probed(r, false, time.Now())
+		g.storeProbeResult(r, false, time.Now())
 	}
 	g.probe(ctx, targets)
 }
 
-// probeStopping probes the nodes that have just unloaded their hooks, after each step. Most of them are about to stop, and the regular
+// probeAfterUnloads probes nodes as soon as [Gate.step] finds that they have unloaded their hooks. Most are about to stop, and the regular
 // probes would report them as running without hooks for seconds, or miss a quick replacement.
-func (g *Gate) probeStopping(ctx context.Context) {
+func (g *Gate) probeAfterUnloads(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-g.unloading:
+		case <-g.probeUnloadedNow:
 		}
 		g.mu.Lock()
 		targets := g.justUnloaded(time.Now())
@@ -65,12 +70,12 @@ func (g *Gate) probeStopping(ctx context.Context) {
 	}
 }
 
-// justUnloaded needs g.mu.
+// justUnloaded returns the nodes that have recently unloaded their hooks, and are not yet known to have stopped. It needs g.mu.
 func (g *Gate) justUnloaded(now time.Time) (targets []probeTarget) {
 	for s, r := range g.reports {
 		isRecent := now.Sub(r.At).Abs() < probeEvery
 		if r.Unloaded && !r.Stopped && isRecent {
-			targets = append(targets, probeTarget{report: r, places: g.lastPlaces(s), onlyStop: true})
+			targets = append(targets, probeTarget{report: r, endpoints: g.lastEndpoints(s), ignoreResponse: true})
 		}
 	}
 	return targets
@@ -81,23 +86,23 @@ func (g *Gate) probe(ctx context.Context, targets []probeTarget) {
 	upstreams := g.config.Upstreams
 	g.mu.Unlock()
 	forEach(targets, func(t probeTarget) {
-		responds, known := probeNode(ctx, t.places, upstreams)
-		provesNothing := !known || responds && t.onlyStop
+		responds, known := probeNode(ctx, t.endpoints, upstreams)
+		provesNothing := !known || responds && t.ignoreResponse
 		if !provesNothing && ctx.Err() == nil {
-			g.probed(t.report, responds, time.Now())
+			g.storeProbeResult(t.report, responds, time.Now())
 		}
 	})
 }
 
 // probeNode reports whether one of a node's endpoints accepts connections. It does not matter what the endpoint answers.
-func probeNode(ctx context.Context, places []place, upstreams map[string]Upstream) (runs, known bool) {
-	for _, p := range places {
-		u, found := upstreams[p.Upstream]
+func probeNode(ctx context.Context, endpoints []endpointRef, upstreams map[string]Upstream) (runs, known bool) {
+	for _, ref := range endpoints {
+		u, found := upstreams[ref.Upstream]
 		if !found {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-		err := u.Prober.Probe(ctx, p.Address)
+		err := u.Prober.Probe(ctx, ref.Address)
 		cancel()
 		_, inconclusive := errors.AsType[balancer.Inconclusive](err)
 		switch op, failed := errors.AsType[*net.OpError](err); {
@@ -111,25 +116,28 @@ func probeNode(ctx context.Context, places []place, upstreams map[string]Upstrea
 	return runs, known
 }
 
-// probed stores the result of a probe, unless the node's report has been replaced meanwhile.
-func (g *Gate) probed(before report, runs bool, now time.Time) {
+// storeProbeResult stores the result of a probe, unless the node's report has been replaced meanwhile.
+func (g *Gate) storeProbeResult(before report, runs bool, now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	r := g.read(now)[before.subject]
-	if !r.Missing || !r.At.Equal(before.At) || r.Probed && r.Stopped == !runs && (!runs || !r.isOld(now)) {
+	r := g.readReports(now)[before.subject]
+	wasReplaced := !r.Missing || !r.At.Equal(before.At)
+	sameResult := r.Probed && r.Stopped == !runs
+	mustRenew := runs && r.isDueForRenewal(now)
+	if wasReplaced || sameResult && !mustRenew {
 		return
 	}
 	if r.Unloaded && r.Stopped && runs {
-		r.Lapses = now.Add(awaitLoad) // It has started again.
+		r.Lapses = now.Add(hookLoadWait) // The node has restarted, and should load its hooks. It stays withheld until Lapses.
 	}
 	r.Probed, r.Stopped = true, !runs
-	g.write(r, now)
+	g.writeReport(r, now)
 }
 
 // forEach calls f for all items concurrently, and waits for the results.
 func forEach[T any](items []T, f func(T)) {
 	var all sync.WaitGroup
-	slots := make(chan struct{}, maxQueries)
+	slots := make(chan struct{}, maxConcurrentQueries)
 	for _, item := range items {
 		slots <- struct{}{}
 		all.Go(func() {

@@ -13,7 +13,7 @@ import (
 func (g *Gate) resolveAll(ctx context.Context) {
 	networks := g.o.OwnNetworks()
 	g.mu.Lock()
-	g.networks = networks
+	g.ownNetworks = networks
 	before := maps.Clone(g.resolved)
 	g.mu.Unlock()
 	forEach(slices.Collect(maps.Keys(before)), func(host string) {
@@ -41,8 +41,8 @@ func (g *Gate) resolveAll(ctx context.Context) {
 	g.Wake()
 }
 
-// needNames makes g.resolved hold the names among the hosts, and has new ones looked up. g.mu is held.
-func (g *Gate) needNames(hosts []string) {
+// setNamesToResolve makes the hosts that are not IP addresses the keys of g.resolved, and triggers a lookup of new ones. g.mu is held.
+func (g *Gate) setNamesToResolve(hosts []string) {
 	before := g.resolved
 	g.resolved = make(map[string][]string)
 	for _, host := range hosts {
@@ -51,7 +51,7 @@ func (g *Gate) needNames(hosts []string) {
 		}
 		addresses, known := before[host]
 		if g.resolved[host] = addresses; !known {
-			beat.Wake(g.newNames)
+			beat.Wake(g.resolveNow)
 		}
 	}
 }

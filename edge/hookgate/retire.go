@@ -10,83 +10,97 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
-// This file decides when a report ends: when the hooks are no longer expected of its node.
+// An operator may remove the auth hooks (client.authenticate and client.authorize) on purpose, and the nodes must then not stay excluded
+// from the pools. A report is the stored form of the latest observation of whether a node has its hooks. Each node has up to two: one about
+// its auth hooks, with Checks set, and one about its non-auth hooks. A removal is detected in two stages:
+//
+//  1. Retired: the process that made the report no longer serves auth hooks. Only Retired is set, so a node that lacks them stays excluded.
+//  2. Ended: the node is no longer expected to have them. Retired is set and Missing is cleared, which lifts the exclusion.
 
-// retire ends the reports about hooks that are no longer expected of their nodes.
+// retire retires or ends the reports about hooks that seem to have been removed.
 func (g *Gate) retire(now time.Time) {
 	for _, r := range g.reports {
-		switch {
-		case !g.owns(r) || r.ended():
-		case r.Checks:
+		switch isAboutAuthHooks := r.Checks; {
+		case !g.isOwnReport(r) || r.hasEnded():
+		case isAboutAuthHooks:
 			g.retireOwn(r, now)
 		case len(g.config.Observers) == 0:
-			g.end(r, r.At, now) // It excludes nothing, but the node would be probed for as long as it runs.
+			g.endReport(r, r.At, now) // This report excludes nothing, but would otherwise cause probes for as long as the node runs.
 		}
 	}
-	checking := g.checkingClusters()
+	hasAuthHooks := g.clustersWithAuthHooks()
 	for _, r := range g.reports {
-		if !r.Checks || !r.Missing || checking[r.clusterID()] {
+		lacksAuthHooks := r.Checks && r.Missing
+		if !lacksAuthHooks || hasAuthHooks[r.clusterID()] {
 			continue
 		}
-		// A load of other hooks may belong to a second exhook entry. It replaces the unloaded hooks only if the node never had it before.
-		if other := g.reports[subject{Node: r.Node, Host: r.Host}]; r.Unloaded && other.FirstLoad.After(r.At) {
-			g.end(r, other.FirstLoad, now)
+		// No node of the cluster has auth hooks any more. If this node unloaded its auth hooks and then first loaded non-auth hooks, the
+		// operator has reconfigured its exhook. Non-auth hooks that it had before belong to a second exhook entry in EMQX, and prove nothing.
+		if nonAuth := g.reports[subject{Node: r.Node, Host: r.Host, Checks: false}]; r.Unloaded && nonAuth.FirstLoad.After(r.At) {
+			g.endReport(r, nonAuth.FirstLoad, now)
 		} else if r.Retired {
-			g.end(r, r.At, now)
+			g.endReport(r, r.At, now)
 		}
 	}
 }
 
-// retireOwn retires a report of this member if its upstream no longer serves hooks that check clients.
+// retireOwn retires a report of this process if the hook upstream (observer) that made it no longer serves auth hooks. It ends the report
+// instead if the node has since loaded a list without auth hooks from that upstream.
 func (g *Gate) retireOwn(r report, now time.Time) {
 	var loadedAt time.Time
-	exists := slices.ContainsFunc(slices.Collect(maps.Keys(g.config.Observers)), func(name string) bool { return hash(name) == r.Observer })
+	madeReport := func(name string) bool { return hash(name) == r.Observer }
+	observerExists := slices.ContainsFunc(slices.Collect(maps.Keys(g.config.Observers)), madeReport)
+	// If the report's observer is gone, it may have been renamed, so all observers are consulted.
 	for name, observer := range g.config.Observers {
-		if exists && hash(name) != r.Observer {
-			continue // Otherwise any upstream may be the same one under a new name.
+		if observerExists && !madeReport(name) {
+			continue
 		}
-		all := observer.Observations()
-		i := slices.IndexFunc(all, func(o exhook.Observation) bool { return o.Node == r.Node })
+		observed := observer.Observations()
+		i := slices.IndexFunc(observed, func(o exhook.Observation) bool { return o.Node == r.Node })
 		switch {
 		case i < 0:
 			if observer.MayCheckClients() {
-				return
+				return // The observer has not seen the node, but may still serve auth hooks.
 			}
-		case g.subjectOf(all[i]).Checks, r.Missing && all[i].Missing && !all[i].LoadedAt.After(r.At):
-			return // A node that has got no list since it lost its hooks still lacks those of the former one.
-		case exists && !all[i].Missing:
-			loadedAt = all[i].LoadedAt.Round(0)
+		case g.subjectOf(observed[i]).Checks:
+			return // The observer still serves auth hooks to the node.
+		case r.Missing && observed[i].Missing && !observed[i].LoadedAt.After(r.At):
+			return // The observer's list of hooks has changed, but the node has not loaded the new list yet.
+		case observerExists && !observed[i].Missing:
+			loadedAt = observed[i].LoadedAt.Round(0)
 		}
 	}
 	switch {
 	case loadedAt.After(r.At):
-		g.end(r, loadedAt, now)
+		g.endReport(r, loadedAt, now)
 	case !r.Retired:
 		r.Retired = true
-		g.write(r, now)
+		g.writeReport(r, now)
 	}
 }
 
-// endAtFormerSources ends an observer's reports of missing hooks once the node has them, and calls it from another address. For a loopback
-// name that makes another subject, so no observation would replace these reports.
-func (g *Gate) endAtFormerSources(s subject, o exhook.Observation, observer string, now time.Time) {
+// endReportsAtOldAddresses handles a node with a name such as emqx@127.0.0.1 that has regained its hooks, but calls from a new address.
+// Reports about such a name are keyed by address too, so the new report does not replace the old ones.
+func (g *Gate) endReportsAtOldAddresses(s subject, o exhook.Observation, observer string, now time.Time) {
 	if o.Missing || !isLoopbackName(s.Node) {
 		return
 	}
 	for _, r := range g.reports {
 		hasMoved := r.Node == s.Node && r.Host != s.Host && o.At.After(r.At)
-		if hasMoved && r.Missing && g.owns(r) && r.Observer == hash(observer) {
-			g.end(r, o.At.Round(0), now)
+		if hasMoved && r.Missing && g.isOwnReport(r) && r.Observer == hash(observer) {
+			g.endReport(r, o.At.Round(0), now)
 		}
 	}
 }
 
-// end replaces a report with one that excludes nothing. A deletion would make a member that still has an older observation report it again.
-func (g *Gate) end(r report, at, now time.Time) {
-	g.write(report{subject: r.subject, Cluster: r.Cluster, Source: r.Source, At: at, Member: r.Member, Observer: r.Observer, Retired: true}, now)
+// endReport replaces a report with one that excludes nothing. A deletion would make a member that still has an older observation
+// report it again.
+func (g *Gate) endReport(r report, at, now time.Time) {
+	ended := report{subject: r.subject, Cluster: r.Cluster, Source: r.Source, At: at, Member: r.Member, Observer: r.Observer, Retired: true}
+	g.writeReport(ended, now)
 }
 
-// clusterID identifies an EMQX cluster. Nodes with loopback names cannot form one with those of another host.
+// clusterID identifies an EMQX cluster. Nodes with loopback names cannot form a cluster across hosts.
 type clusterID struct {
 	name string
 	host netip.Addr
@@ -94,8 +108,8 @@ type clusterID struct {
 
 func (r report) clusterID() clusterID { return clusterID{r.Cluster, r.Host} }
 
-// checkingClusters returns the EMQX clusters in which a node has hooks that check clients.
-func (g *Gate) checkingClusters() map[clusterID]bool {
+// clustersWithAuthHooks returns the EMQX clusters in which at least one node has auth hooks.
+func (g *Gate) clustersWithAuthHooks() map[clusterID]bool {
 	clusters := make(map[clusterID]bool)
 	for _, r := range g.reports {
 		if r.Checks && !r.Missing && !r.Retired {
@@ -105,16 +119,20 @@ func (g *Gate) checkingClusters() map[clusterID]bool {
 	return clusters
 }
 
-// runsWithoutHooks reports whether all nodes of an upstream have been without hooks for so long that ExHook was probably removed from EMQX.
-// EMQX does not tell that apart from a disabled exhook.
-func (g *Gate) runsWithoutHooks(upstream string, now time.Time) bool {
-	checking, without := g.checkingClusters(), make(map[string]bool)
-	for s, all := range g.places {
-		if r := g.reports[s]; r.Checks && r.Missing && !checking[r.clusterID()] && now.Sub(r.At) >= awaitLoad {
-			for _, p := range all {
-				without[p.Address] = without[p.Address] || p.Upstream == upstream
+// exHookSeemsRemoved reports whether all nodes of an upstream have been without auth hooks for so long that ExHook was probably removed
+// from EMQX. Time is the only evidence, because EMQX makes the same calls when an exhook is merely disabled.
+func (g *Gate) exHookSeemsRemoved(upstream string, now time.Time) bool {
+	hasAuthHooks := g.clustersWithAuthHooks()
+	longWithoutHooks := make(map[string]bool) // By address.
+	for s, refs := range g.matched {
+		r := g.reports[s]
+		lacksAuthHooks := r.Checks && r.Missing
+		if lacksAuthHooks && !hasAuthHooks[r.clusterID()] && now.Sub(r.At) >= hookLoadWait {
+			for _, ref := range refs {
+				longWithoutHooks[ref.Address] = longWithoutHooks[ref.Address] || ref.Upstream == upstream
 			}
 		}
 	}
-	return !slices.ContainsFunc(g.config.Upstreams[upstream].Pool.Members(), func(m balancer.Member) bool { return !without[m.Addr] })
+	mayStillUseExHook := func(m balancer.Member) bool { return !longWithoutHooks[m.Addr] }
+	return !slices.ContainsFunc(g.config.Upstreams[upstream].Pool.Members(), mayStillUseExHook)
 }
