@@ -29,8 +29,8 @@ func viaJSON[T any](t *testing.T, v T) (decoded T) {
 
 func TestASingleSampleIsVisibleInTheDay(t *testing.T) {
 	j := New(io.Discard)
-	unusual := map[int]float32{0: Unknown, perPeriod - 1: 1500, perPeriod: 0, perPeriod + 1: 20}
-	addActive(j, 0, 2*perPeriod+2, func(i int) float32 {
+	unusual := map[int]float32{0: Unknown, samplesPerPeriod - 1: 1500, samplesPerPeriod: 0, samplesPerPeriod + 1: 20}
+	addActive(j, 0, 2*samplesPerPeriod+2, func(i int) float32 {
 		if v, found := unusual[i]; found {
 			return v
 		}
@@ -53,8 +53,8 @@ func TestASingleSampleIsVisibleInTheDay(t *testing.T) {
 
 func TestTheDayKeepsTheLatestPeriodsOfCurrentListeners(t *testing.T) {
 	j := New(io.Discard)
-	addActive(j, 0, (samples+2)*perPeriod, func(i int) float32 { return float32(i / perPeriod) })
-	if got := j.Day().Mean.Listeners[0].Active; len(got) != samples || got[0] != 2 || got[samples-1] != samples+1 {
+	addActive(j, 0, (ringSize+2)*samplesPerPeriod, func(i int) float32 { return float32(i / samplesPerPeriod) })
+	if got := j.Day().Mean.Listeners[0].Active; len(got) != ringSize || got[0] != 2 || got[ringSize-1] != ringSize+1 {
 		t.Errorf("got %v", got)
 	}
 	j.AddSample(noon, Sample{})
@@ -65,7 +65,7 @@ func TestTheDayKeepsTheLatestPeriodsOfCurrentListeners(t *testing.T) {
 
 func TestTheDayContinuesInTheNextProcess(t *testing.T) {
 	active := func(i int) float32 { return float32(i) }
-	for _, n := range []int{0, 2 * perPeriod, 3*perPeriod + 7} {
+	for _, n := range []int{0, 2 * samplesPerPeriod, 3*samplesPerPeriod + 7} {
 		old, next := New(io.Discard), New(io.Discard)
 		addActive(old, 0, n, active)
 		next.RestoreHistory(viaJSON(t, old.History(0)))

@@ -9,13 +9,13 @@ import (
 
 // Event is a log line of level info or above, or something that is counted but not logged. Equal events are merged.
 type Event struct {
-	ID         uint64      `json:"id"`         // of the latest occurrence; increases
-	FirstID    uint64      `json:"first_id"`   // of the first occurrence
-	Time       time.Time   `json:"time"`       // of the latest occurrence
-	FirstTime  time.Time   `json:"first_time"` // of the first occurrence
+	ID         uint64      `json:"id"` // The id of the latest occurrence. Ids increase.
+	FirstID    uint64      `json:"first_id"`
+	Time       time.Time   `json:"time"` // The time of the latest occurrence.
+	FirstTime  time.Time   `json:"first_time"`
 	Count      uint64      `json:"count"`
 	Level      string      `json:"level"` // info, warn or error
-	Text       string      `json:"text"`  // without details, which are attributes
+	Text       string      `json:"text"`  // The message. Details are in Attributes.
 	Attributes []Attribute `json:"attributes"`
 }
 
@@ -25,11 +25,11 @@ type Attribute struct {
 	Value string `json:"value"`
 }
 
-// EventList is the answer of /api/v1/events.
+// EventList is the response of /api/v1/events.
 type EventList struct {
-	Last      uint64  `json:"last_id"`   // of the latest event, even if it is not listed
-	Forgotten uint64  `json:"forgotten"` // number of events that later ones replaced
-	Events    []Event `json:"events"`    // oldest first
+	Last      uint64  `json:"last_id"`   // The id of the latest event, even if it is not listed.
+	Forgotten uint64  `json:"forgotten"` // How many old events were evicted.
+	Events    []Event `json:"events"`    // Oldest first.
 }
 
 // MarshalJSON implements json.Marshaler.

@@ -19,37 +19,37 @@ const (
 	maxValue      = 1024 // bytes
 )
 
-// changing are the attributes that can differ between equal events.
-var changing = []string{"after", "connections", "lines", "peer", "reason", "since", "used", "withheld"}
+// volatileAttributes are ignored when events are compared for merging.
+var volatileAttributes = []string{"after", "connections", "lines", "peer", "reason", "since", "used", "withheld"}
 
 // events keeps the latest events. The zero value is empty.
 type events struct {
 	mu        sync.Mutex
-	last      uint64
-	base      uint64 // ids up to this one belong to previous processes
+	lastID    uint64
+	base      uint64 // Ids up to this one belong to previous processes.
 	forgotten uint64
-	list      []entry // by id
+	list      []entry // Sorted by id.
 }
 
 type entry struct {
 	Event
-	key string // the same for equal events; empty for those of previous processes, which are not merged with new ones
+	mergeKey string // Events with the same key are merged. It is empty for events of previous processes, which are not merged with new ones.
 }
 
 // add adds n occurrences of an event.
 func (e *events) add(now time.Time, level slog.Level, text string, attrs []Attribute, n uint64) {
 	attrs = attrs[:min(len(attrs), maxAttributes)]
 	for i := range attrs {
-		attrs[i].Value = cut(attrs[i].Value)
+		attrs[i].Value = truncate(attrs[i].Value)
 	}
-	r := entry{key: keyOf(level, text, attrs), Event: Event{
-		Time: now, FirstTime: now, Count: n, Level: levelName(level), Text: cut(text), Attributes: attrs,
+	r := entry{mergeKey: mergeKeyOf(level, text, attrs), Event: Event{
+		Time: now, FirstTime: now, Count: n, Level: levelName(level), Text: truncate(text), Attributes: attrs,
 	}}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.last++
-	r.ID, r.FirstID = e.last, e.last
-	if i := slices.IndexFunc(e.list, func(o entry) bool { return o.key == r.key && now.Sub(o.Time) < mergeWithin }); i >= 0 {
+	e.lastID++
+	r.ID, r.FirstID = e.lastID, e.lastID
+	if i := slices.IndexFunc(e.list, func(o entry) bool { return o.mergeKey == r.mergeKey && now.Sub(o.Time) < mergeWithin }); i >= 0 {
 		before := e.list[i]
 		r.FirstID, r.FirstTime, r.Count = before.FirstID, before.FirstTime, before.Count+n
 		e.list = slices.Delete(e.list, i, i+1)
@@ -65,7 +65,7 @@ func (e *events) add(now time.Time, level slog.Level, text string, attrs []Attri
 func (e *events) since(id uint64) EventList {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if id > e.last {
+	if id > e.lastID {
 		id = 0
 	}
 	from, _ := slices.BinarySearchFunc(e.list, id+1, func(r entry, id uint64) int {
@@ -74,18 +74,18 @@ func (e *events) since(id uint64) EventList {
 		}
 		return 1
 	})
-	l := EventList{Last: e.last, Forgotten: e.forgotten}
+	l := EventList{Last: e.lastID, Forgotten: e.forgotten}
 	for _, r := range e.list[from:] {
 		l.Events = append(l.Events, r.Event)
 	}
 	return l
 }
 
-func keyOf(level slog.Level, text string, attrs []Attribute) string {
+func mergeKeyOf(level slog.Level, text string, attrs []Attribute) string {
 	var b strings.Builder
 	b.WriteString(level.String() + "\x00" + text)
 	for _, a := range attrs {
-		if !slices.Contains(changing, a.Name) {
+		if !slices.Contains(volatileAttributes, a.Name) {
 			b.WriteString("\x00" + a.Name + "\x00" + a.Value)
 		}
 	}
@@ -102,8 +102,8 @@ func levelName(l slog.Level) string {
 	return "info"
 }
 
-// cut shortens a text between two characters.
-func cut(s string) string {
+// truncate cuts s after at most maxValue bytes, at a rune boundary, and marks the cut with an ellipsis.
+func truncate(s string) string {
 	s = strings.ToValidUTF8(s, "\uFFFD")
 	if len(s) <= maxValue {
 		return strings.Clone(s) // It may be a small part of a large text.

@@ -104,7 +104,7 @@ func BenchmarkEvents(b *testing.B) {
 func TestAMapIsReadableInTheLogAndInTheEvents(t *testing.T) {
 	var e events
 	var line string
-	text := newLevelled(func(_ slog.Record, format formatter) { line = string(format(maxLine)) })
+	text := newDynamicHandler(func(_ slog.Record, format formatter) { line = string(format(maxLine)) })
 	slog.New(&eventHandler{next: text, events: &e}).Info("moved", "staying", map[string]int{"tls": 12, "http": 3})
 	const want = "http 3, tls 12"
 	if got := e.since(0).Events[0].Attributes[0].Value; got != want || !strings.Contains(line, want) {

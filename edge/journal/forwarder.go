@@ -16,17 +16,17 @@ const retryAfter = time.Second
 
 // forwarder sends the log to a syslog server. It has its own queue, so that a server that is down does not hold up standard error.
 type forwarder struct {
-	server atomic.Pointer[syslog.Writer] // nil: none
-	queue  chan syslog.Message
-	lost   atomic.Uint64
-	sent   problem.Latest
+	server   atomic.Pointer[syslog.Writer] // Nil if syslog is off.
+	queue    chan syslog.Message
+	lost     atomic.Uint64
+	lastSend problem.Latest
 }
 
-// use sets the server, or none with nil. Queued lines go to the new one.
-func (f *forwarder) use(o *syslog.Options) {
+// setServer switches to another server, or turns syslog off if o is nil. Queued lines go to the new server.
+func (f *forwarder) setServer(o *syslog.Options) {
 	var next *syslog.Writer
 	if o != nil {
-		if now := f.server.Load(); now != nil && now.Options() == *o {
+		if current := f.server.Load(); current != nil && current.Options() == *o {
 			return
 		}
 		next = syslog.New(*o)
@@ -34,7 +34,7 @@ func (f *forwarder) use(o *syslog.Options) {
 	if old := f.server.Swap(next); old != nil {
 		old.Close()
 	}
-	f.sent.Set(nil)
+	f.lastSend.Set(nil)
 }
 
 // add never blocks.
@@ -52,7 +52,7 @@ func (f *forwarder) add(r slog.Record, line formatter) {
 
 // run sends lines until ctx ends, and then the remaining ones for at most flushTime.
 func (f *forwarder) run(ctx context.Context, log *slog.Logger) {
-	sent := inBackground(func() {
+	done := inBackground(func() {
 		for ctx.Err() == nil || len(f.queue) > 0 {
 			select {
 			case m := <-f.queue:
@@ -63,9 +63,9 @@ func (f *forwarder) run(ctx context.Context, log *slog.Logger) {
 			}
 		}
 	})
-	awaitFlush(ctx, sent)
-	f.use(nil) // interrupts a Send
-	<-sent
+	awaitFlush(ctx, done)
+	f.setServer(nil) // interrupts a Send
+	<-done
 }
 
 // send tries until m is sent or syslog is turned off. It returns false if it gives up because ctx has ended.
@@ -74,7 +74,7 @@ func (f *forwarder) send(ctx context.Context, m syslog.Message, log *slog.Logger
 	for server := f.server.Load(); server != nil; server = f.server.Load() {
 		err := server.Send(m)
 		if err == nil {
-			f.sent.Set(nil)
+			f.lastSend.Set(nil)
 			if failed != nil {
 				log.Info("log.syslog: sending again", "lost_total", f.lost.Load())
 			}
@@ -83,7 +83,7 @@ func (f *forwarder) send(ctx context.Context, m syslog.Message, log *slog.Logger
 		if server != f.server.Load() {
 			continue // a reload closed it
 		}
-		f.sent.Set(err)
+		f.lastSend.Set(err)
 		if server != failed {
 			failed = server
 			log.Warn("log.syslog: cannot send; lines wait, and are still written to stderr", "error", err)

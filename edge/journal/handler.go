@@ -11,12 +11,12 @@ import (
 	"time"
 )
 
-// eventHandler is a slog.Handler that also records events. These begin at level info, whatever the level of the log is.
+// eventHandler is a slog.Handler that also records events. Every record of level info or above is an event, whatever the log's level.
 type eventHandler struct {
 	next   slog.Handler
 	events *events
-	attrs  []Attribute // of With
-	group  string      // of WithGroup, with a dot at the end
+	attrs  []Attribute // Added by WithAttrs.
+	group  string      // The key prefix from WithGroup, ending in a dot.
 }
 
 func (h *eventHandler) Enabled(ctx context.Context, l slog.Level) bool {

@@ -12,27 +12,29 @@ import (
 const (
 	// SampleEvery is the time between two samples of the history.
 	SampleEvery = 2 * time.Second
-	// samples is the length of each series: ten minutes of samples, or 25 hours of periods.
-	samples = 300
-	// maxTracks bounds the memory, with about 11 KB for each track in each of the four timelines. Further listeners share one track, and so do further upstreams.
-	maxTracks = 64
-	// others is the name of the shared track.
-	others = "(others)"
+	// ringSize is the number of values in a series: ten minutes of samples, or 25 hours of the five-minute periods of a [Day].
+	ringSize = 300
+	// maxTracks bounds the memory: a track takes about 11 KB in each timeline (recent, and the day's mean, min and max). Further listeners
+	// share one track, and so do further upstreams.
+	maxTracks       = 64
+	sharedTrackName = "(others)"
 )
 
 // Unknown is the value of something that could not be measured.
 var Unknown = float32(math.NaN())
 
-// track is the history of one listener or upstream. Its series are ring buffers.
+func isUnknown(v float32) bool { return math.IsNaN(float64(v)) }
+
+// track is the history of one listener or upstream. It has one series per metric: a ring buffer, indexed by the sample's sequence number.
 type track struct {
-	name   string
-	series [][samples]float32
-	seen   uint64 // the latest sample
+	name    string
+	series  [][ringSize]float32
+	lastSeq uint64
 }
 
 // newTrack returns a track with that many series, whose values are all unknown.
 func newTrack(name string, series int) *track {
-	t := &track{name: name, series: make([][samples]float32, series)}
+	t := &track{name: name, series: make([][ringSize]float32, series)}
 	for s := range t.series {
 		for at := range t.series[s] {
 			t.series[s][at] = Unknown
@@ -44,41 +46,43 @@ func newTrack(name string, series int) *track {
 // tracks has the histories of all current listeners or upstreams.
 type tracks []*track
 
-// putAll adds a sample. Values that share a track are combined, so that sums stay correct. The calls of an upstream have their own
-// track if the upstream has one, so owners are the tracks of upstreams.
-func (ts *tracks) putAll(number uint64, owners *tracks, sample map[string][]float32, combine func(series int, a, b float32) float32) {
-	var rest []float32
+// putAll adds a sample. Names beyond maxTracks are combined in the shared track, so that sums stay correct.
+//
+// limitBy decides which names get their own track. It is ts itself, except for gRPC calls: there it is the upstreams' tracks, so that an
+// upstream and its calls are combined alike.
+func (ts *tracks) putAll(seq uint64, limitBy *tracks, sample map[string][]float32, combine func(series int, a, b float32) float32) {
+	var shared []float32
 	for _, name := range slices.Sorted(maps.Keys(sample)) {
-		if owners.fits(name) {
-			ts.put(number, name, sample[name])
+		if limitBy.hasCapacityFor(name) {
+			ts.put(seq, name, sample[name])
 			continue
 		}
-		if rest == nil {
-			rest = slices.Clone(sample[name])
+		if shared == nil {
+			shared = slices.Clone(sample[name])
 			continue
 		}
 		for i, v := range sample[name] {
 			switch {
-			case rest[i] != rest[i]:
-				rest[i] = v
-			case v == v:
-				rest[i] = combine(i, rest[i], v)
+			case isUnknown(shared[i]):
+				shared[i] = v
+			case !isUnknown(v):
+				shared[i] = combine(i, shared[i], v)
 			}
 		}
 	}
-	if rest != nil {
-		ts.put(number, others, rest)
+	if shared != nil {
+		ts.put(seq, sharedTrackName, shared)
 	}
 }
 
-// fits reports whether a name has its own track or can get one.
-func (ts *tracks) fits(name string) bool {
+// hasCapacityFor reports whether a name has its own track or can get one.
+func (ts *tracks) hasCapacityFor(name string) bool {
 	own := 0
 	for _, t := range *ts {
 		if t.name == name {
 			return true
 		}
-		if t.name != others {
+		if t.name != sharedTrackName {
 			own++
 		}
 	}
@@ -86,21 +90,21 @@ func (ts *tracks) fits(name string) bool {
 }
 
 // put adds the values of one track.
-func (ts *tracks) put(number uint64, name string, values []float32) {
+func (ts *tracks) put(seq uint64, name string, values []float32) {
 	t := ts.find(name)
 	if t == nil {
 		t = newTrack(name, len(values))
 		*ts = append(*ts, t)
 	}
-	t.seen = number
+	t.lastSeq = seq
 	for s, v := range values[:min(len(values), len(t.series))] {
-		t.series[s][number%samples] = v
+		t.series[s][seq%ringSize] = v
 	}
 }
 
-// forget removes the tracks that have no value in this sample.
-func (ts *tracks) forget(number uint64) {
-	*ts = slices.DeleteFunc(*ts, func(t *track) bool { return t.seen != number })
+// removeStale removes the tracks that have no value in this sample.
+func (ts *tracks) removeStale(seq uint64) {
+	*ts = slices.DeleteFunc(*ts, func(t *track) bool { return t.lastSeq != seq })
 }
 
 // keepOnly removes the tracks that current does not have, and sorts the rest.
@@ -125,7 +129,7 @@ func (ts *tracks) find(name string) *track {
 func (t *track) tail(series int, last uint64, n int) Series {
 	out := make(Series, n)
 	for i := range out {
-		out[i] = t.series[series][(last-uint64(n-1-i))%samples]
+		out[i] = t.series[series][(last-uint64(n-1-i))%ringSize]
 	}
 	return out
 }
@@ -144,10 +148,10 @@ func (h *history) add(now time.Time, s Sample) {
 	h.day.update(&h.recent)
 }
 
-func (h *history) since(number uint64) History {
+func (h *history) since(seq uint64) History {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.recent.since(number, SampleEvery)
+	return h.recent.since(seq, SampleEvery)
 }
 
 func (h *history) lastDay() Day {
@@ -158,8 +162,8 @@ func (h *history) lastDay() Day {
 
 // timeline has the tracks of all listeners and upstreams at one resolution.
 type timeline struct {
-	last      uint64
-	at        time.Time
+	last      uint64    // The sequence number of the latest sample.
+	at        time.Time // The time of that sample.
 	listeners tracks
 	upstreams tracks
 	calls     tracks
@@ -171,33 +175,34 @@ func (l *timeline) add(now time.Time, s Sample) {
 	listeners, upstreams, calls := valuesOf(s.Listeners), valuesOf(s.Upstreams), valuesOf(s.Calls)
 	l.last++
 	l.at = now
-	for _, of := range []struct {
-		tracks, owners *tracks
-		values         map[string][]float32
-		times          int // the first series that is a duration: those have a maximum, not a sum
+	const noDurations = listenerSeriesCount // An index past the last series.
+	for _, kind := range []struct {
+		tracks, limitBy *tracks
+		values          map[string][]float32
+		firstDuration   int // Series from this index on are durations, which are combined by maximum, not by sum.
 	}{
-		{&l.listeners, &l.listeners, listeners, listenerSeries},
-		{&l.upstreams, &l.upstreams, upstreams, seriesAnswer},
-		{&l.calls, &l.upstreams, calls, seriesMean},
+		{tracks: &l.listeners, limitBy: &l.listeners, values: listeners, firstDuration: noDurations},
+		{tracks: &l.upstreams, limitBy: &l.upstreams, values: upstreams, firstDuration: seriesLatency},
+		{tracks: &l.calls, limitBy: &l.upstreams, values: calls, firstDuration: seriesMean},
 	} {
-		ts := of.tracks
-		ts.putAll(l.last, of.owners, of.values, func(series int, a, b float32) float32 {
-			if series >= of.times {
+		ts := kind.tracks
+		ts.putAll(l.last, kind.limitBy, kind.values, func(series int, a, b float32) float32 {
+			if series >= kind.firstDuration {
 				return max(a, b)
 			}
 			return a + b
 		})
-		ts.forget(l.last)
+		ts.removeStale(l.last)
 		ts.sort()
 	}
 }
 
-// since returns the samples after a number. A number from the future belongs to an earlier process, so all are returned.
-func (l *timeline) since(number uint64, every time.Duration) History {
-	if number > l.last {
-		number = 0
+// since returns the samples after a sequence number. A number from the future belongs to an earlier process, so all are returned.
+func (l *timeline) since(seq uint64, every time.Duration) History {
+	if seq > l.last {
+		seq = 0
 	}
-	n := int(min(l.last-number, samples))
+	n := int(min(l.last-seq, ringSize))
 	out := History{Seconds: every.Seconds(), Last: l.last, Time: l.at}
 	for _, t := range l.listeners {
 		of := func(series int) Series { return t.tail(series, l.last, n) }
@@ -210,7 +215,7 @@ func (l *timeline) since(number uint64, every time.Duration) History {
 		of := func(series int) Series { return t.tail(series, l.last, n) }
 		u := UpstreamHistory{
 			Name: t.name, Connections: of(seriesConnections), Connects: of(seriesConnects), Failures: of(seriesFailures),
-			Answer: of(seriesAnswer), Slowest: of(seriesSlowest),
+			Answer: of(seriesLatency), Slowest: of(seriesSlowest),
 		}
 		if calls := l.calls.find(t.name); calls != nil {
 			of := func(series int) Series { return calls.tail(series, l.last, n) }

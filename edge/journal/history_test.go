@@ -14,9 +14,9 @@ func TestTheHistoryHasTheLatestSamplesOfCurrentListeners(t *testing.T) {
 		t.Errorf("without samples: %+v", got)
 	}
 	const extra = 5
-	for i := range samples + extra {
+	for i := range ringSize + extra {
 		s := Sample{Listeners: map[string]ListenerSample{"b": {Active: float32(i)}}}
-		if i >= samples+extra-2 {
+		if i >= ringSize+extra-2 {
 			s.Listeners["a"] = ListenerSample{Active: float32(i)}
 		}
 		if i == 0 {
@@ -25,21 +25,21 @@ func TestTheHistoryHasTheLatestSamplesOfCurrentListeners(t *testing.T) {
 		h.add(noon.Add(time.Duration(i)*SampleEvery), s)
 	}
 	got := h.since(0)
-	if len(got.Listeners) != 2 || got.Last != samples+extra || got.Seconds != 2 {
+	if len(got.Listeners) != 2 || got.Last != ringSize+extra || got.Seconds != 2 {
 		t.Fatalf("%d listeners, last %d", len(got.Listeners), got.Last)
 	}
 	b := got.Listeners[1]
-	if b.Name != "b" || len(b.Active) != samples || b.Active[0] != extra || b.Active[samples-1] != samples+extra-1 {
+	if b.Name != "b" || len(b.Active) != ringSize || b.Active[0] != extra || b.Active[ringSize-1] != ringSize+extra-1 {
 		t.Errorf("%s: %d samples from %v to %v", b.Name, len(b.Active), b.Active[0], b.Active[len(b.Active)-1])
 	}
 	a := got.Listeners[0]
-	if !math.IsNaN(float64(a.Active[samples-3])) || a.Active[samples-2] != samples+extra-2 {
-		t.Errorf("a listener that was added later: %v", a.Active[samples-3:])
+	if !math.IsNaN(float64(a.Active[ringSize-3])) || a.Active[ringSize-2] != ringSize+extra-2 {
+		t.Errorf("a listener that was added later: %v", a.Active[ringSize-3:])
 	}
-	if tail := h.since(samples + extra - 2).Listeners[1].Active; !slices.Equal(tail, Series{samples + extra - 2, samples + extra - 1}) {
+	if tail := h.since(ringSize + extra - 2).Listeners[1].Active; !slices.Equal(tail, Series{ringSize + extra - 2, ringSize + extra - 1}) {
 		t.Errorf("the last two: %v", tail)
 	}
-	if all := h.since(1 << 40).Listeners[1].Active; len(all) != samples {
+	if all := h.since(1 << 40).Listeners[1].Active; len(all) != ringSize {
 		t.Errorf("after a number from an earlier process: %d", len(all))
 	}
 }
@@ -72,7 +72,7 @@ func TestTheMemoryForTheHistoryIsBoundedAndSumsStayCorrect(t *testing.T) {
 		t.Errorf("%v connections and %v calls, want %d and 30", connections, calls, maxTracks+extra)
 	}
 	rest := got[0]
-	if rest.Name != others || rest.Answer[0] != maxTracks+extra-1 || rest.Slowest[0] == rest.Slowest[0] || rest.Calls == nil || rest.Calls.Mean[0] != maxTracks+extra-1 {
+	if rest.Name != sharedTrackName || rest.Answer[0] != maxTracks+extra-1 || rest.Slowest[0] == rest.Slowest[0] || rest.Calls == nil || rest.Calls.Mean[0] != maxTracks+extra-1 {
 		t.Errorf("the others: %+v", rest)
 	}
 	delete(s.Upstreams, "u000")

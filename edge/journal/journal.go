@@ -10,14 +10,14 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-// maxLine bounds the memory of queued lines, which can contain text from clients. All mistakes of a configuration still fit into one.
+// maxLine bounds the memory of queued lines, which can contain text from clients. One line still fits all errors of a configuration.
 const maxLine = 32 << 10
 
-// Journal has the log, the events and the history of a process.
+// Journal has a process's log, its events (recent log lines, kept in memory with repeats merged), and its history (samples of metrics).
 type Journal struct {
 	writer  *writer
 	syslog  forwarder
-	level   *levelled
+	handler *dynamicHandler
 	events  events
 	history history
 
@@ -27,23 +27,23 @@ type Journal struct {
 // New returns a journal that writes its log to out, as text from level info.
 func New(out io.Writer) *Journal {
 	j := &Journal{writer: newWriter(out), syslog: forwarder{queue: make(chan syslog.Message, maxQueued)}}
-	j.level = newLevelled(func(r slog.Record, line formatter) {
+	j.handler = newDynamicHandler(func(r slog.Record, line formatter) {
 		j.writer.Write(line(maxLine))
 		j.syslog.add(r, line)
 	})
 	return j
 }
 
-// Logger returns a logger for the log and the events. These begin at level info, whatever the level of the log is.
+// Logger returns a logger for the log and the events. Every record of level info or above is an event, whatever the log's level.
 func (j *Journal) Logger() *slog.Logger {
-	return slog.New(&eventHandler{next: j.level, events: &j.events})
+	return slog.New(&eventHandler{next: j.handler, events: &j.events})
 }
 
 // Configure sets the level and the format (text or json) of the log.
-func (j *Journal) Configure(level, format string) { j.level.use(level, format) }
+func (j *Journal) Configure(level, format string) { j.handler.configure(level, format) }
 
-// Forward sends the log to a syslog server as well, or with nil to none.
-func (j *Journal) Forward(to *syslog.Options) { j.syslog.use(to) }
+// Forward sends the log to a syslog server as well. nil turns that off.
+func (j *Journal) Forward(to *syslog.Options) { j.syslog.setServer(to) }
 
 // Run writes the log in the background, so that a slow reader does not block logging. After ctx ends it writes the remaining
 // lines, but does not wait for a reader that is stuck.
@@ -58,7 +58,7 @@ func (j *Journal) Problem() error {
 	if j.syslog.server.Load() == nil {
 		return nil
 	}
-	return j.syslog.sent.Err(problem.LogFailing, "edge log.syslog", "log.syslog: the log cannot be sent to the syslog server")
+	return j.syslog.lastSend.Err(problem.LogFailing, "edge log.syslog", "log.syslog: the log cannot be sent to the syslog server")
 }
 
 // Lost returns the number of lines that were dropped, because their reader was too slow.
@@ -78,7 +78,7 @@ func (j *Journal) AddSample(now time.Time, s Sample) {
 	j.endpoints.add(now, s.Endpoints)
 }
 
-// History returns the samples after a number, or all if the number is larger than the latest.
+// History returns the samples after a sequence number, or all if the number is larger than the latest.
 func (j *Journal) History(since uint64) History { return j.history.since(since) }
 
 // Day returns the summary of the latest day.

@@ -9,12 +9,12 @@ import (
 	"github.com/mqedge/mqedge/internal/safetext"
 )
 
-// levelled is a slog.Handler whose level and format can change at any time. Loggers that
+// dynamicHandler is a slog.Handler whose level and format can change at any time. Loggers that
 // were derived from it change too.
-type levelled struct {
+type dynamicHandler struct {
 	settings *settings
 	write    func(r slog.Record, line formatter)
-	derive   func(slog.Handler) slog.Handler // what With and WithGroup added
+	derive   func(slog.Handler) slog.Handler // Replays the calls of WithAttrs and WithGroup.
 }
 
 // formatter returns a record as a line of at most size bytes, including its line break. The caller may keep the line.
@@ -28,24 +28,24 @@ type settings struct {
 	json  atomic.Bool
 }
 
-// newLevelled returns a handler that writes text from level info.
-func newLevelled(write func(slog.Record, formatter)) *levelled {
-	return &levelled{settings: &settings{}, write: write, derive: func(h slog.Handler) slog.Handler { return h }}
+// newDynamicHandler returns a handler that writes text from level info.
+func newDynamicHandler(write func(slog.Record, formatter)) *dynamicHandler {
+	return &dynamicHandler{settings: &settings{}, write: write, derive: func(h slog.Handler) slog.Handler { return h }}
 }
 
-// use sets the minimum level and the format, text or json, of all loggers.
-func (h *levelled) use(level, format string) {
+// configure sets the minimum level and the format, text or json, of all loggers.
+func (h *dynamicHandler) configure(level, format string) {
 	if err := h.settings.level.UnmarshalText([]byte(level)); err != nil {
 		h.settings.level.Set(slog.LevelInfo)
 	}
 	h.settings.json.Store(format == "json")
 }
 
-func (h *levelled) Enabled(_ context.Context, l slog.Level) bool {
+func (h *dynamicHandler) Enabled(_ context.Context, l slog.Level) bool {
 	return l >= h.settings.level.Level()
 }
 
-func (h *levelled) Handle(ctx context.Context, r slog.Record) error {
+func (h *dynamicHandler) Handle(ctx context.Context, r slog.Record) error {
 	whole := h.format(ctx, r, nil)
 	h.write(r, func(size int) []byte {
 		line := whole
@@ -58,7 +58,7 @@ func (h *levelled) Handle(ctx context.Context, r slog.Record) error {
 	return nil
 }
 
-func (h *levelled) format(ctx context.Context, r slog.Record, replace func([]string, slog.Attr) slog.Attr) []byte {
+func (h *dynamicHandler) format(ctx context.Context, r slog.Record, replace func([]string, slog.Attr) slog.Attr) []byte {
 	var line bytes.Buffer
 	o := &slog.HandlerOptions{ReplaceAttr: replace}
 	if !h.settings.json.Load() {
@@ -88,10 +88,12 @@ func shortened(a slog.Attr, size int) slog.Attr {
 	return a
 }
 
-func (h *levelled) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return &levelled{h.settings, h.write, func(r slog.Handler) slog.Handler { return h.derive(r).WithAttrs(attrs) }}
+func (h *dynamicHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	derive := func(r slog.Handler) slog.Handler { return h.derive(r).WithAttrs(attrs) }
+	return &dynamicHandler{settings: h.settings, write: h.write, derive: derive}
 }
 
-func (h *levelled) WithGroup(name string) slog.Handler {
-	return &levelled{h.settings, h.write, func(r slog.Handler) slog.Handler { return h.derive(r).WithGroup(name) }}
+func (h *dynamicHandler) WithGroup(name string) slog.Handler {
+	derive := func(r slog.Handler) slog.Handler { return h.derive(r).WithGroup(name) }
+	return &dynamicHandler{settings: h.settings, write: h.write, derive: derive}
 }

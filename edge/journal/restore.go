@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// idGap is the number of event ids that a new process leaves to the previous one. That still answers requests for a moment after it
-// has passed on its events, and a client that has seen its last ids must not miss the first events of the new process.
+// idGap is the number of event ids that the new process of an upgrade skips. The previous process still assigns ids and answers requests
+// for a moment after it has passed on its events. An API client that polls from such an id must not miss the new process's first events.
 const idGap = 1000
 
 // RestoreEvents puts the events of the previous process, with their ids, before those of this one, which get higher ids. A later call
@@ -34,16 +34,17 @@ func (e *events) restore(previous EventList) {
 	slices.SortFunc(list, func(a, b entry) int { return cmp.Compare(a.ID, b.ID) })
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	base := previous.Last + idGap
+	// This process's own events have the ids above e.base. Renumber them to follow newBase, and drop those from an earlier restore.
+	newBase := previous.Last + idGap
 	for _, own := range e.list {
 		if own.ID > e.base {
-			own.ID, own.FirstID = own.ID-e.base+base, own.FirstID-e.base+base
+			own.ID, own.FirstID = own.ID-e.base+newBase, own.FirstID-e.base+newBase
 			list = append(list, own)
 		}
 	}
 	excess := max(len(list)-maxEvents, 0)
 	e.list, e.forgotten = slices.Delete(list, 0, excess), previous.Forgotten+uint64(excess)
-	e.last, e.base = e.last-e.base+base, base
+	e.lastID, e.base = e.lastID-e.base+newBase, newBase
 }
 
 func (h *history) restore(previous History) {
@@ -71,7 +72,8 @@ func (l *timeline) restore(previous History) {
 	}
 	for _, u := range previous.Upstreams {
 		l.upstreams.restore(l.last, u.Name, []Series{
-			seriesConnections: u.Connections, seriesConnects: u.Connects, seriesFailures: u.Failures, seriesAnswer: u.Answer, seriesSlowest: u.Slowest,
+			seriesConnections: u.Connections, seriesConnects: u.Connects, seriesFailures: u.Failures,
+			seriesLatency: u.Answer, seriesSlowest: u.Slowest,
 		})
 		if c := u.Calls; c != nil {
 			l.calls.restore(l.last, u.Name, []Series{seriesRate: c.Rate, seriesErrors: c.Errors, seriesMean: c.Mean, seriesP99: c.P99})
@@ -79,13 +81,13 @@ func (l *timeline) restore(previous History) {
 	}
 }
 
-// restore adds a track whose series end with the sample last. Another version may have sent shorter or longer series.
+// restore adds a track whose series end with the sample number last. Another version may have sent shorter or longer series.
 func (ts *tracks) restore(last uint64, name string, series []Series) {
 	t := newTrack(name, len(series))
-	t.seen = last
+	t.lastSeq = last
 	for s, values := range series {
-		for age := range min(uint64(len(values)), samples, last) {
-			t.series[s][(last-age)%samples] = values[len(values)-1-int(age)]
+		for age := range min(uint64(len(values)), ringSize, last) {
+			t.series[s][(last-age)%ringSize] = values[len(values)-1-int(age)]
 		}
 	}
 	*ts = append(*ts, t)

@@ -68,7 +68,7 @@ func TestTheHistoryContinuesInTheNextProcess(t *testing.T) {
 			Calls:     map[string]CallSample{"u": {v, v + 1, v + 2, v + 3}},
 		})
 	}
-	for _, n := range []int{0, 3, samples + 7} {
+	for _, n := range []int{0, 3, ringSize + 7} {
 		old, next := New(io.Discard), New(io.Discard)
 		for i := range n {
 			add(old, i)

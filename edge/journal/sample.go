@@ -4,7 +4,7 @@ package journal
 type Sample struct {
 	Listeners map[string]ListenerSample
 	Upstreams map[string]UpstreamSample
-	Calls     map[string]CallSample          // of upstreams for gRPC calls
+	Calls     map[string]CallSample          // For upstreams that carry gRPC calls.
 	Endpoints map[EndpointKey]EndpointSample // They have totals, not series, because there may be thousands.
 }
 
@@ -15,7 +15,8 @@ type ListenerSample struct {
 
 // UpstreamSample is one value of each series of [UpstreamHistory].
 type UpstreamSample struct {
-	Connections, Connects, Failures, Answer, Slowest float32
+	Connections, Connects, Failures float32
+	Answer, Slowest                 float32 // Seconds from CONNECT to CONNACK, at the median and the slowest endpoint.
 }
 
 // CallSample is one value of each series of [CallHistory].
@@ -23,7 +24,7 @@ type CallSample struct {
 	Rate, Errors, Mean, P99 float32
 }
 
-// The order of the series in a track.
+// The order of the series in a [track], the history of one listener or upstream.
 const (
 	seriesActive = iota
 	seriesAccepted
@@ -34,14 +35,14 @@ const (
 	seriesMessagesIn
 	seriesMessagesOut
 	seriesActiveGRPC
-	listenerSeries // how many there are
+	listenerSeriesCount
 )
 
 const (
 	seriesConnections = iota
 	seriesConnects
 	seriesFailures
-	seriesAnswer
+	seriesLatency
 	seriesSlowest
 )
 
@@ -61,7 +62,8 @@ func (s ListenerSample) values() []float32 {
 
 func (s UpstreamSample) values() []float32 {
 	return []float32{
-		seriesConnections: s.Connections, seriesConnects: s.Connects, seriesFailures: s.Failures, seriesAnswer: s.Answer, seriesSlowest: s.Slowest,
+		seriesConnections: s.Connections, seriesConnects: s.Connects, seriesFailures: s.Failures,
+		seriesLatency: s.Answer, seriesSlowest: s.Slowest,
 	}
 }
 

@@ -10,11 +10,11 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// History is the answer of /api/v1/history: samples at regular intervals, for plots.
+// History is the response of /api/v1/history: samples at regular intervals, for plots.
 type History struct {
-	Seconds   float64           `json:"seconds"` // between two samples
-	Last      uint64            `json:"last"`    // the number of the latest sample; the first is 1
-	Time      time.Time         `json:"time"`    // of the latest sample
+	Seconds   float64           `json:"seconds"` // The interval between samples.
+	Last      uint64            `json:"last"`    // The latest sample's sequence number, from 1.
+	Time      time.Time         `json:"time"`    // The latest sample's time.
 	Listeners []ListenerHistory `json:"listeners"`
 	Upstreams []UpstreamHistory `json:"upstreams"`
 }
@@ -32,7 +32,7 @@ type ListenerHistory struct {
 
 	MessagesIn  Series `json:"messages_in"`  // rate; unknown unless the protocol is MQTT
 	MessagesOut Series `json:"messages_out"` // rate; as above
-	ActiveGRPC  Series `json:"active_grpc"`  // of Active: for gRPC calls
+	ActiveGRPC  Series `json:"active_grpc"`  // the gRPC connections among Active
 }
 
 // UpstreamHistory is the history of an upstream.
@@ -40,11 +40,11 @@ type UpstreamHistory struct {
 	Name        string `json:"name"`
 	Connections Series `json:"connections"`
 	Connects    Series `json:"connects"` // rate
-	Failures    Series `json:"failures"` // rate, of connects
+	Failures    Series `json:"failures"` // rate of failed connects
 	Answer      Series `json:"answer"`   // seconds from CONNECT to CONNACK: the median of the endpoints' medians
-	Slowest     Series `json:"slowest"`  // as above, of the slowest endpoint
+	Slowest     Series `json:"slowest"`  // like Answer, for the slowest endpoint
 
-	Calls *CallHistory `json:"calls,omitempty"` // of an upstream for gRPC calls
+	Calls *CallHistory `json:"calls,omitempty"` // Nil unless the upstream carries gRPC calls.
 }
 
 // CallHistory is the history of the gRPC calls of an upstream.
@@ -66,7 +66,7 @@ func (s Series) MarshalJSON() ([]byte, error) {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		if v != v || math.IsInf(float64(v), 0) {
+		if isUnknown(v) || math.IsInf(float64(v), 0) {
 			out = append(out, "null"...)
 			continue
 		}

@@ -20,13 +20,13 @@ const (
 // writer prevents a slow reader of the log from blocking those who write it. While it runs, lines go through a bounded queue.
 // Lines that do not fit are dropped and counted.
 type writer struct {
-	out   io.Writer
-	lines chan []byte
-	runs  atomic.Bool
-	lost  atomic.Uint64
+	out     io.Writer
+	lines   chan []byte
+	running atomic.Bool
+	lost    atomic.Uint64
 
-	direct  sync.Mutex      // for writes before run; guards blocked
-	blocked <-chan struct{} // closed when a write before run has ended that took too long; nil if none did
+	directMu   sync.Mutex      // Serialises writeDirectly, and guards stuckWrite.
+	stuckWrite <-chan struct{} // Nil unless a direct write has timed out. Closed when that write returns.
 }
 
 func newWriter(out io.Writer) *writer {
@@ -35,7 +35,7 @@ func newWriter(out io.Writer) *writer {
 
 func (w *writer) Write(line []byte) (int, error) {
 	line = bytes.Clone(line)
-	if !w.runs.Load() && w.writeDirectly(line) {
+	if !w.running.Load() && w.writeDirectly(line) {
 		return len(line), nil
 	}
 	select {
@@ -46,32 +46,32 @@ func (w *writer) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// writeDirectly writes a line before run, so that the log of a failed start is complete. It waits for a stuck reader only once, for
-// flushTime. After that it returns false, and lines must be queued.
+// writeDirectly writes a line while run has not started, so that the log of a failed start is complete. It waits for a stuck reader only
+// once, for flushTime. After that it returns false, and lines must be queued.
 func (w *writer) writeDirectly(line []byte) bool {
-	w.direct.Lock()
-	defer w.direct.Unlock()
-	if w.blocked != nil || w.runs.Load() {
+	w.directMu.Lock()
+	defer w.directMu.Unlock()
+	if w.stuckWrite != nil || w.running.Load() {
 		return false
 	}
 	written := inBackground(func() { w.out.Write(line) })
 	select {
 	case <-written:
 	case <-time.After(flushTime):
-		w.blocked = written
+		w.stuckWrite = written
 	}
 	return true
 }
 
 // run writes the queued lines until ctx ends, and then the remaining ones unless the reader is stuck.
 func (w *writer) run(ctx context.Context) {
-	w.direct.Lock()
-	w.runs.Store(true)
-	blocked := w.blocked
-	w.direct.Unlock()
+	w.directMu.Lock()
+	w.running.Store(true)
+	stuckWrite := w.stuckWrite
+	w.directMu.Unlock()
 	awaitFlush(ctx, inBackground(func() {
-		if blocked != nil {
-			<-blocked // The lines must keep their order.
+		if stuckWrite != nil {
+			<-stuckWrite // The lines must keep their order.
 		}
 		w.write(ctx.Done())
 	}))

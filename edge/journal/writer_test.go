@@ -40,7 +40,7 @@ func TestLostLinesAreReportedInTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		l := newWriter(&out)
-		l.runs.Store(true) // queue without a writer
+		l.running.Store(true) // queue without a writer
 		for i := range maxQueued + 7 {
 			fmt.Fprintf(l, "line %d\n", i)
 		}
