@@ -58,7 +58,7 @@ func newMachine() *machine {
 		connections: func() int { return 48210 },
 		log:         slog.New(slog.NewTextHandler(&m.log, nil)),
 		latest:      new(atomic.Pointer[state]),
-		shared:      func() bool { return m.other },
+		inHandover:  func() bool { return m.other },
 	}
 	return m
 }
@@ -243,7 +243,7 @@ func TestMemoryIsCheckedSoonWhenMuchWasCharged(t *testing.T) {
 		synctest.Wait()
 		m.use(500, 0)
 		m.budget.Force(budget.Call, budget.Amount{Memory: 400 * setupCost})
-		time.Sleep(checkStarting)
+		time.Sleep(minCheckInterval)
 		synctest.Wait()
 		if n := m.capacity(); n != 400 {
 			t.Errorf("%d are allowed", n)
@@ -262,15 +262,15 @@ func TestDuringLoginsChecksComeBeforeABurstCouldUseUpTheMemory(t *testing.T) {
 		"ample":                {50_000, 50_000, false, time.Second},
 		"a small edge":         {8000, 50_000, false, 800 * time.Millisecond},
 		"little memory":        {1100, 50_000, false, 100 * time.Millisecond},
-		"hardly any memory":    {3, 50_000, false, checkStarting},
-		"no memory":            {0, 50_000, false, checkStarting},
+		"hardly any memory":    {3, 50_000, false, minCheckInterval},
+		"no memory":            {0, 50_000, false, minCheckInterval},
 		"few files":            {50_000, 700, false, time.Second},
-		"no files":             {50_000, 0, false, checkStarting},
-		"beside a new process": {8000, 50_000, true, checkStarting},
+		"no files":             {50_000, 0, false, minCheckInterval},
+		"beside a new process": {8000, 50_000, true, minCheckInterval},
 	} {
 		m := newMachine()
 		m.other = c.shared
-		s := &state{starting: 1, left: budget.Amount{Memory: int64(c.byMemory) * setupCost, Files: 2 * int64(c.byFiles)}}
+		s := &state{inSetup: 1, left: budget.Amount{Memory: int64(c.byMemory) * setupCost, Files: 2 * int64(c.byFiles)}}
 		if got := m.nextCheck(s, true); got != c.want {
 			t.Errorf("%s: the next check comes after %v, want %v", name, got, c.want)
 		}

@@ -5,18 +5,18 @@ import (
 	"runtime/debug"
 )
 
-// Reserve charges the memory for parsing a changed file, or returns why it does not fit. It may collect garbage first, which takes a second
-// for each few gigabytes.
+// Reserve charges the budget n bytes for parsing a reloaded file once, or returns why the file does not fit. The charge ends by itself at
+// the next measurement. Reserve may collect garbage first, which takes a second for each few gigabytes.
 func (l *Limits) Reserve(n int64) error {
 	limit := l.latest.Load().memory
 	if limit.limit == 0 {
 		return nil
 	}
-	// The budget counts garbage as free. But Go does not collect it before a large allocation, and the kernel does not wait.
 	const large = 1 << 20
 	if n < large && l.options.Budget.TakeForChange(n) {
 		return nil
 	}
+	// The budget counts garbage as free, but Go does not collect it before a large allocation. So collect first, to avoid an OOM kill.
 	debug.FreeOSMemory()
 	if a := l.admission.Load(); a != nil {
 		a.measure()
@@ -24,13 +24,13 @@ func (l *Limits) Reserve(n int64) error {
 	if l.options.Budget.TakeForChange(n) {
 		return nil
 	}
-	// The text has no figure that changes, because a failure is logged again when its text does.
+	// "It" is the file. The message omits the current usage, because a failure is logged again whenever its text changes.
 	return fmt.Errorf("it needs %s, which are not free within %s (%s): raise the limit, or move clients to other edges; mqedge tries again by itself",
 		mebibytes(uint64(n)), mebibytes(limit.limit), limit.source)
 }
 
-// KeepFree makes clients leave memory for parsing the configuration and the largest of its files. The latter is 0 if it names none.
+// KeepFree sets a standing headroom for reloads: the bytes for parsing the configuration and the largest file that it names (0 if none).
 func (l *Limits) KeepFree(configuration, file int64) {
-	l.parsing.Store(uint64(configuration + file))
+	l.parseMemory.Store(uint64(configuration + file))
 	l.options.Budget.KeepForChanges(configuration, file)
 }

@@ -34,29 +34,30 @@ func ReadCapacity() Capacity {
 	return c
 }
 
-// FitsContainer is [Limits.FitsSuccessor] for a process in another container. That has its own limits, and shares only the host's memory.
+// FitsContainer is [Limits.FitsSuccessor] for a process in another container. That container has its own limits, and shares only the
+// host's memory.
 func (l *Limits) FitsContainer(next Capacity) error {
 	s, goUsed := l.measureSuccessor()
 	open := l.files.read()
-	headroom := l.parsing.Load() + minOverlap
+	headroom := l.parseMemory.Load() + minOverlap // For parsing the configuration, and for garbage.
 	needed := Capacity{
-		Memory:   limitFor(residentMemory() + uint64(open.open)*socketMemory + headroom),
-		GoMemory: limitFor(goUsed + headroom),
-		Files:    int(limitFor(uint64(open.open + open.reserve()))),
+		Memory:   minLimitFor(residentMemory() + uint64(open.open)*socketMemory + headroom),
+		GoMemory: minLimitFor(goUsed + headroom),
+		Files:    int(minLimitFor(uint64(open.open + open.reserve()))),
 	}
-	// The limits of this process are always enough, or a full edge could not be replaced.
+	// Never demand higher limits than this process has, or a full edge could not be replaced.
 	if err := next.covers(needed.atMost(ReadCapacity())); err != nil {
 		return err
 	}
-	if err := s.fits(hostMemory(), 100); err != nil {
+	if err := s.fitsHost(); err != nil {
 		return err
 	}
-	l.share()
+	l.expectHandover()
 	return nil
 }
 
-// limitFor returns the limit below which a process that uses so much would accept nobody else.
-func limitFor(used uint64) uint64 { return used * 100 / resumeShare }
+// minLimitFor returns the smallest limit at which this usage is low enough to end a shortage, so that new clients are accepted.
+func minLimitFor(used uint64) uint64 { return used * 100 / resumePercent }
 
 func (c Capacity) atMost(bound Capacity) Capacity {
 	return Capacity{Memory: min(c.Memory, bound.Memory), GoMemory: min(c.GoMemory, bound.GoMemory), Files: min(c.Files, bound.Files)}

@@ -10,7 +10,8 @@ const (
 
 // AffordableCores returns how many of the available cores the process should use within its present memory limits.
 func AffordableCores(available int) int {
-	return affordableCores(available, newMemoryLimits(false).read())
+	const setsGoLimit = false
+	return affordableCores(available, newMemoryLimits(setsGoLimit).read())
 }
 
 // RemedyForCores tells an operator how to make so many cores affordable.

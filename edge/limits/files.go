@@ -20,21 +20,22 @@ type files struct{ limit, open int }
 // certificate files and logs.
 func (f files) reserve() int { return min(max(f.limit/16, 24), 256) }
 
-// free is how many more descriptors the budget may share out. It is negative if too many are open.
+// free is how many more descriptors may be used. It is negative if too many are open.
 func (f files) free() int { return f.limit - f.reserve() - f.open }
 
 // fileTable is the size that the kernel's table of this process's files is known to have.
 //
 // Linux doubles the table when it is full. In a process with threads, the thread that needs the space then waits for about 10 ms. That would
-// be an event loop, with all its clients, several times in each storm.
+// be an event loop, with all its clients, several times in each reconnect storm.
 type fileTable int
 
 // minFileTable takes half a megabyte of the kernel's memory.
 const minFileTable = 1 << 16
 
-// growAhead makes the table larger long before it is full.
+// growAhead makes the table larger long before it is full, by duplicating a descriptor to a high number.
 func (t *fileTable) growAhead(f files) {
-	if size := min(max(4*f.open, minFileTable), f.limit); int(*t) < min(max(2*f.open, minFileTable), f.limit) {
+	if required := min(max(2*f.open, minFileTable), f.limit); int(*t) < required {
+		size := min(max(4*f.open, minFileTable), f.limit)
 		*t = fileTable(size)
 		if fd, err := unix.FcntlInt(uintptr(syscall.Stderr), unix.F_DUPFD_CLOEXEC, size-1); err == nil { // Otherwise it grows on demand.
 			unix.Close(fd)

@@ -19,27 +19,27 @@ const (
 	// and on a single core each collection delays messages by 5 to 18 ms.
 	maxBusyGarbage = 12 << 20
 
-	// What the connections that are being set up will leave, up to maxStormGarbage and a share of the free memory. Each collection delays the
-	// messages of connected clients by milliseconds, and a storm would otherwise cause ten a second. But new memory costs page faults, which
-	// prolong the storm. When 6,000 TLS devices joined 24,000, limits of 32, 64 and 128 MiB gave the connected ones a p99 of 140, 32 and
-	// 29 ms, at a peak of 71, 103 and 165 MiB (one run each, on the emulated host of docs/internals/measurements.md).
+	// The garbage that the connections in setup will leave, up to maxStormGarbage and a share of the free memory. Each collection delays the
+	// messages of connected clients by milliseconds, and a reconnect storm would otherwise cause ten a second. But new memory costs page
+	// faults, which prolong the storm. When 6,000 TLS devices joined 24,000, limits of 32, 64 and 128 MiB gave the connected ones a p99 of
+	// 140, 32 and 29 ms, at a peak of 71, 103 and 165 MiB (one run each, on the emulated host of docs/internals/measurements.md).
 	garbagePerSetup = 48 << 10
 	maxStormGarbage = 64 << 20
 	stormShare      = 25 // percent
 )
 
-// heapLoad is what decides how much garbage is allowed. The amounts are bytes.
+// heapLoad is what decides how much garbage is allowed.
 type heapLoad struct {
-	inUse     uint64 // at the last collection
-	perSecond uint64 // allocated since the previous reading
-	starting  uint64 // connections that are being set up
-	free      uint64 // according to the budget
+	inUse     uint64 // Bytes, at the last collection.
+	perSecond uint64 // Bytes allocated, since the previous reading.
+	inSetup   uint64 // Connections.
+	free      uint64 // Bytes, according to the budget.
 }
 
 // gcPercent returns the value for GOGC.
 func (h heapLoad) gcPercent() int {
 	whileBusy := min(h.perSecond, maxBusyGarbage)
-	inStorm := min(h.starting*garbagePerSetup, maxStormGarbage, percentOf(h.free, stormShare))
+	inStorm := min(h.inSetup*garbagePerSetup, maxStormGarbage, percentOf(h.free, stormShare))
 
 	const minHeap = 4 << 20 // The runtime computes its goal for a smaller heap from this size.
 	percent := max(whileBusy, inStorm) * 100 / max(h.inUse, minHeap)
@@ -48,8 +48,8 @@ func (h heapLoad) gcPercent() int {
 
 // pacer sets GOGC by the load of the heap.
 type pacer struct {
-	starting func() int
-	free     func() uint64
+	countSetups func() int
+	free        func() uint64
 
 	readAt    time.Time
 	allocated uint64 // since the start of the process, at readAt
@@ -86,7 +86,7 @@ func (p *pacer) read() heapLoad {
 	perSecond := float64(allocated-p.allocated) / elapsed.Seconds()
 	p.readAt = time.Now()
 	p.allocated = allocated
-	return heapLoad{inUse: inUse, perSecond: uint64(perSecond), starting: uint64(p.starting()), free: p.free()}
+	return heapLoad{inUse: inUse, perSecond: uint64(perSecond), inSetup: uint64(p.countSetups()), free: p.free()}
 }
 
 // nextCollection returns a channel that is closed after the next collection.

@@ -18,14 +18,14 @@ func TestAllowedGarbageFollowsTheLoad(t *testing.T) {
 		want int
 	}{
 		"new process":            {heapLoad{free: unlimited}, 50},
-		"little churn":           {heapLoad{inUse: 8 * mib, perSecond: mib, starting: 2, free: unlimited}, 50},
-		"much churn":             {heapLoad{inUse: 8 * mib, perSecond: 6 * mib, starting: 2, free: unlimited}, 75},
+		"little churn":           {heapLoad{inUse: 8 * mib, perSecond: mib, inSetup: 2, free: unlimited}, 50},
+		"much churn":             {heapLoad{inUse: 8 * mib, perSecond: 6 * mib, inSetup: 2, free: unlimited}, 75},
 		"requests at full speed": {heapLoad{inUse: 8 * mib, perSecond: 500 * mib, free: unlimited}, 150},
-		"small storm":            {heapLoad{inUse: 8 * mib, starting: 1024, free: unlimited}, 600},
-		"large storm":            {heapLoad{inUse: 8 * mib, starting: 100_000, free: unlimited}, 800},
-		"storm in little memory": {heapLoad{inUse: 8 * mib, starting: 100_000, free: 64 * mib}, 200},
-		"storm in a shortage":    {heapLoad{inUse: 8 * mib, perSecond: 100 * mib, starting: 100_000}, 150},
-		"storm in a large fleet": {heapLoad{inUse: 1500 * mib, perSecond: 100 * mib, starting: 100_000, free: unlimited}, 50},
+		"small storm":            {heapLoad{inUse: 8 * mib, inSetup: 1024, free: unlimited}, 600},
+		"large storm":            {heapLoad{inUse: 8 * mib, inSetup: 100_000, free: unlimited}, 800},
+		"storm in little memory": {heapLoad{inUse: 8 * mib, inSetup: 100_000, free: 64 * mib}, 200},
+		"storm in a shortage":    {heapLoad{inUse: 8 * mib, perSecond: 100 * mib, inSetup: 100_000}, 150},
+		"storm in a large fleet": {heapLoad{inUse: 1500 * mib, perSecond: 100 * mib, inSetup: 100_000, free: unlimited}, 50},
 	} {
 		if got := c.load.gcPercent(); got != c.want {
 			t.Errorf("%s: GOGC %d, want %d", name, got, c.want)
@@ -43,7 +43,7 @@ func TestGOGCRisesInAStormAndIsRestoredAtTheEnd(t *testing.T) {
 	before := gogc()
 	var starting atomic.Int64
 	starting.Store(10_000)
-	p := &pacer{starting: func() int { return int(starting.Load()) }, free: func() uint64 { return math.MaxUint64 }}
+	p := &pacer{countSetups: func() int { return int(starting.Load()) }, free: func() uint64 { return math.MaxUint64 }}
 	runtime.GC() // Earlier tests may have had much memory in use.
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -11,10 +11,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// Options are what the limits apply to, and which duties are on.
+// Options configure [Limits].
 type Options struct {
-	Budget      *budget.Budget
-	Connections func() (accepted uint64, active int) // of clients: since the start, and now
+	Budget      *budget.Budget                       // Decides from this package's measurements whether more work fits.
+	Connections func() (accepted uint64, active int) // Counts client connections: all since the start, and the open ones.
 	Logger      *slog.Logger
 
 	// BoundConnections bounds the budget by the open files, and by the memory
@@ -37,12 +37,13 @@ type Limits struct {
 	applied chan struct{}
 	files   *fileCounter
 
-	admission atomic.Pointer[admission] // nil unless it runs
-	parsing   atomic.Uint64             // The memory for parsing the configuration and its files.
+	admission   atomic.Pointer[admission] // Nil unless runAdmission is running.
+	parseMemory atomic.Uint64             // The memory for parsing the configuration and its files.
 
-	// The memory of this process before it had connections, and how much of that counts against GOMEMLIMIT:
-	fresh, freshGo atomic.Uint64
-	sharedUntil    atomic.Int64 // Unix time in nanoseconds; see share
+	// The memory of this process before it had connections, and how much of that counts against GOMEMLIMIT.
+	baseline, baselineGo atomic.Uint64
+	// Until this time (Unix nanoseconds), the other process of an upgrade may use the same memory limits.
+	handoverUntil atomic.Int64
 }
 
 // New returns limits that bound nothing until Run.
@@ -56,20 +57,20 @@ func New(o Options) *Limits {
 // Run applies the limits until ctx ends. It is called once.
 func (l *Limits) Run(ctx context.Context) {
 	l.files.countOthers()
-	l.fresh.Store(residentMemory())
+	l.baseline.Store(residentMemory())
 	goUsed, _ := goMemory()
-	l.freshGo.Store(goUsed)
+	l.baselineGo.Store(goUsed)
 	if l.options.Successor {
-		l.share()
+		l.expectHandover()
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	if l.options.PaceGC {
-		p := &pacer{starting: l.options.Budget.Starting, free: l.freeMemory}
+		p := &pacer{countSetups: l.options.Budget.Starting, free: l.freeMemory}
 		running.Go(func() { p.run(ctx) })
 	}
 	if l.options.BoundConnections {
-		running.Go(func() { l.admit(ctx) })
+		running.Go(func() { l.runAdmission(ctx) })
 	} else {
 		close(l.applied)
 	}
@@ -86,9 +87,9 @@ func (l *Limits) Accepting() (ok bool, reason string) {
 	return reason == "", reason
 }
 
-// Usage is how much of what limits the process is in use. A limit of 0 means that there is none, or that none applies.
+// Usage holds the memory and files in use, with their limits. A limit of 0 means that there is none, or that none applies.
 type Usage struct {
-	Memory      uint64 `json:"memory_bytes"` // without what could be given back
+	Memory      uint64 `json:"memory_bytes"` // Excludes reclaimable memory.
 	MemoryLimit uint64 `json:"memory_limit_bytes"`
 	Files       int    `json:"open_files"`
 	FileLimit   int    `json:"open_files_limit"`
@@ -120,7 +121,7 @@ func (l *Limits) estimateFiles() int {
 	return n
 }
 
-func (l *Limits) admit(ctx context.Context) {
+func (l *Limits) runAdmission(ctx context.Context) {
 	limits := newMemoryLimits(l.options.SetMemoryLimit)
 	defer limits.close()
 	connections := func() int {
@@ -129,7 +130,7 @@ func (l *Limits) admit(ctx context.Context) {
 	}
 	a := &admission{
 		readMemory: limits.read, readFiles: l.files.read, collect: debug.FreeOSMemory, budget: l.options.Budget,
-		connections: connections, log: l.options.Logger, latest: &l.latest, shared: l.shared,
+		connections: connections, log: l.options.Logger, latest: &l.latest, inHandover: l.inHandover,
 	}
 	l.admission.Store(a)
 	defer l.admission.Store(nil)

@@ -11,18 +11,18 @@ import (
 
 // memory is a limit on memory and what counts against it, in bytes.
 type memory struct {
-	source  string // GOMEMLIMIT, or the file that has the limit
+	source  string // "GOMEMLIMIT", or the file that has the limit.
 	limit   uint64
 	used    uint64
-	garbage uint64 // of used, what Go could free, as far as is known without a collection
-	sockets uint64 // of used, the kernel's socket buffers
+	garbage uint64 // The estimated part of used that Go could free.
+	sockets uint64 // The part of used in the kernel's socket buffers.
 }
 
 // needed is what would be left of used if Go freed what it can.
 func (m memory) needed() uint64 { return m.used - min(m.garbage, m.used) }
 
-// free is how much more the budget may share out. It is negative if too much is in use.
-func (m memory) free() int64 { return int64(percentOf(m.limit, maxShare)) - int64(m.needed()) }
+// free is how much more may be used. It is negative if too much is in use.
+func (m memory) free() int64 { return int64(percentOf(m.limit, maxUsePercent)) - int64(m.needed()) }
 
 func (m memory) String() string {
 	return fmt.Sprintf("%s of %s (%s)", mebibytes(m.needed()), mebibytes(m.limit), m.source)
@@ -34,22 +34,21 @@ func percentOf(n, percent uint64) uint64 { return n/100*percent + n%100*percent/
 
 // memoryLimits reads all limits on the memory of this process.
 type memoryLimits struct {
-	goLimit uint64 // GOMEMLIMIT; 0 for none
-	groups  []cgroup.Memory
-	setGo   bool   // whether read sets the Go memory limit
-	set     uint64 // what it was set to last
+	goLimit     uint64 // GOMEMLIMIT, or 0 for none.
+	groups      []cgroup.Memory
+	setsGoLimit bool   // Whether read derives the Go memory limit from the control groups.
+	lastGoLimit uint64 // The Go memory limit that read last set.
 }
 
-func newMemoryLimits(setGo bool) *memoryLimits {
-	l := &memoryLimits{groups: cgroup.Groups("/"), setGo: setGo}
+func newMemoryLimits(setsGoLimit bool) *memoryLimits {
+	l := &memoryLimits{groups: cgroup.Groups("/"), setsGoLimit: setsGoLimit}
 	if limit := debug.SetMemoryLimit(-1); limit > 0 && limit != math.MaxInt64 {
-		l.goLimit, l.setGo = uint64(limit), false
+		l.goLimit, l.setsGoLimit = uint64(limit), false
 	}
 	return l
 }
 
-// read returns the limits as they are now. That of a control group may come, go
-// and change.
+// read returns the limits as they are now. A control group's limit can be added, changed or removed at run time.
 func (l *memoryLimits) read() []memory {
 	goUsed, garbage := goMemory()
 	var out []memory
@@ -62,32 +61,31 @@ func (l *memoryLimits) read() []memory {
 		if !ok || limit == 0 {
 			continue
 		}
-		if !l.setGo {
-			garbage = min(garbage, limit/20) // the kernel does not wait for a collection
+		if !l.setsGoLimit {
+			// Go does not know this limit, so it may not collect before the kernel kills the process. Count at most 5% as reclaimable.
+			garbage = min(garbage, limit/20)
 		}
 		out = append(out, memory{source: group.Limit, limit: limit, used: used, garbage: garbage, sockets: group.Sockets()})
 		goLimit = min(goLimit, goLimitFor(limit, used, goUsed, garbage))
 	}
-	if l.setGo && goLimit != l.set {
-		l.set = goLimit
+	if l.setsGoLimit && goLimit != l.lastGoLimit {
+		l.lastGoLimit = goLimit
 		debug.SetMemoryLimit(int64(goLimit))
 	}
 	return out
 }
 
-// goLimitFor is the Go memory limit that keeps a control group at maxShare of its
-// limit: garbage is collected before it takes the memory that Go does not count,
-// that of sockets and of the program's text. There is always room for some
-// garbage, or Go would collect all the time.
+// goLimitFor returns the Go memory limit for a control group: maxUsePercent of the group's limit, minus the memory that Go does not count,
+// such as sockets and the program's code. It always leaves room for some garbage, or Go would collect all the time.
 func goLimitFor(limit, used, goUsed, garbage uint64) uint64 {
-	total, others := percentOf(limit, maxShare), used-min(goUsed, used)
+	total, nonGo := percentOf(limit, maxUsePercent), used-min(goUsed, used)
 	live := goUsed - min(garbage, goUsed)
-	return max(total-min(others, total), live+limit/16)
+	return max(total-min(nonGo, total), live+limit/16)
 }
 
 // close removes the Go memory limit that read has set.
 func (l *memoryLimits) close() {
-	if l.set != 0 {
+	if l.lastGoLimit != 0 {
 		debug.SetMemoryLimit(math.MaxInt64)
 	}
 }

@@ -31,7 +31,7 @@ func TestTheGoMemoryLimitFollowsTheControlGroups(t *testing.T) {
 	if got := goLimit(); got != math.MaxInt64 {
 		t.Errorf("the Go memory limit is %d though it is not to be set", got)
 	}
-	b := &memoryLimits{groups: []cgroup.Memory{group}, setGo: true}
+	b := &memoryLimits{groups: []cgroup.Memory{group}, setsGoLimit: true}
 	b.read()
 	if got := goLimit(); got != 900000000000 {
 		t.Errorf("the Go memory limit is %d", got)

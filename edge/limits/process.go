@@ -48,7 +48,7 @@ func (c processCollector) Describe(out chan<- *prometheus.Desc) {
 }
 
 func (c processCollector) Collect(out chan<- prometheus.Metric) {
-	// An estimate is zero until Run has listed the files once.
+	// Before Linux 6.2 the count is an estimate, which is zero until [Limits.Run] has started.
 	if open := c.files.read().open; open > 0 {
 		out <- prometheus.MustNewConstMetric(openFilesDesc, prometheus.GaugeValue, float64(open))
 	}

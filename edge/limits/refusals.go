@@ -6,7 +6,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// refusalLogInterval is the minimum time between two log lines about the same use.
+// refusalLogInterval is the minimum time between two log lines about the same [budget.Use], or kind of work.
 const refusalLogInterval = time.Minute
 
 // refusalLog is what was last logged about a use.

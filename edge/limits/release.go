@@ -7,15 +7,13 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// Most of the memory for a million connections is what each needs while it is
-// idle. But a burst of handshakes leaves as much again as garbage, and Go returns
-// that to the host only slowly.
+// A burst of handshakes leaves as much garbage as the connections need when idle, and Go returns that memory to the host only slowly.
 const (
 	// A burst is at least minBurst connections that come or go within burstInterval.
 	minBurst      = 200
 	burstInterval = 2 * time.Second
-	// It is over when the number has fallen to this share of its peak. A fleet never becomes quiet.
-	calmShare = 25 // percent
+	// A burst is over when that rate falls below this percentage of its peak. In a large fleet, the rate never reaches zero.
+	calmPercent = 25
 	// idleAfter is when connections that came in a burst and became idle have
 	// released their buffers, and also their ciphers unless memory is plentiful.
 	idleAfter = 10 * time.Second
@@ -24,13 +22,13 @@ const (
 // releaseMemory calls free after each burst of connections that come or go, and
 // again after idleAfter, until ctx ends.
 //
-// A burst also lasts while the number of starting connections falls. A storm is accepted long before its setups are done, and calling free
-// in between would delay connected clients, only to return memory that is needed again at once.
-func releaseMemory(ctx context.Context, connections func() (accepted uint64, active int), starting func() int, free func()) {
+// A burst also lasts while the number of connections in setup is falling, because handshakes finish long after they were accepted. Calling
+// free earlier would delay connected clients, only to return memory that is needed again at once.
+func releaseMemory(ctx context.Context, connections func() (accepted uint64, active int), countSetups func() int, free func()) {
 	idle := time.NewTimer(idleAfter)
 	idle.Stop()
 	defer idle.Stop()
-	var accepted, active uint64
+	var prevAccepted, prevActive uint64
 	var setups int
 	var peak uint64 // The maximum number of changes in one interval of the current burst, or 0 if there is no burst.
 	for {
@@ -42,15 +40,16 @@ func releaseMemory(ctx context.Context, connections func() (accepted uint64, act
 			continue
 		case <-beat.After(burstInterval):
 		}
-		total, n := connections()
-		came := total - min(accepted, total) // the count shrinks when a listener is removed
-		left := active + came - min(uint64(n), active+came)
-		accepted, active = total, uint64(n)
+		accepted, active := connections()
+		came := accepted - min(prevAccepted, accepted) // the count shrinks when a listener is removed
+		activeIfNoneLeft := prevActive + came
+		left := activeIfNoneLeft - min(uint64(active), activeIfNoneLeft)
+		prevAccepted, prevActive = accepted, uint64(active)
 		previousSetups := setups
-		setups = starting()
+		setups = countSetups()
 		catchingUp := setups < previousSetups
 		switch changes := max(came, left); {
-		case changes < percentOf(peak, calmShare) && !catchingUp:
+		case changes < percentOf(peak, calmPercent) && !catchingUp:
 			peak = 0
 			free()
 			idle.Reset(idleAfter)

@@ -8,13 +8,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// SlowClients returns how many clients may be awaited before slow ones are closed, whatever the budget says. The budget does not know the
-// host's memory, and a flood of silent clients must not take more than half of that.
+// SlowClients returns how many new connections may be waiting for bytes from their clients before slow ones are closed. A flood of silent
+// clients must not take more than half of the host's memory, which package budget does not know.
 func SlowClients() int {
 	return max(int(hostMemory().limit/2/budget.ConnectionMemory), 1)
 }
 
-// hostMemory returns the memory of this host, without a limit where it is not known.
+// hostMemory returns the memory of this host. If that is unknown, the result is unlimited.
 func hostMemory() memory {
 	unknown := memory{limit: math.MaxInt64}
 	proc, err := procfs.NewDefaultFS()
