@@ -22,13 +22,14 @@ type Options[T any] struct {
 	Key  string // The configuration key, for the log.
 	File string
 	Load func() (*listfile.Content[T], error) // It returns the content of the file, or why the file cannot be read.
-	// Inherited is what the previous process uses, or nil. It stays in use if the file is being rewritten during the upgrade. If it has no
-	// values, Open fails instead.
+	// Inherited is what the previous process uses, or nil. It stays in use if the file is being rewritten during the upgrade. A large
+	// list is inherited without its Values, so in that case Open fails instead.
 	Inherited *listfile.Content[T]
 	Log       *slog.Logger
 }
 
-// List is a condition with the values of a file. While the file is invalid, missing or being rewritten, the previous values stay in use.
+// List is a [route.Condition] that matches the values in a file, such as the addresses in a deny_file. While the file is invalid, missing
+// or being rewritten, the previous values stay in use.
 type List[T any] struct {
 	options Options[T]
 	watcher *watch.Watcher // Only used by Open and Run.
@@ -38,7 +39,7 @@ type List[T any] struct {
 	mu      sync.Mutex
 	key     string
 	inUse   version[T]
-	hold    hold
+	hold    hold  // The waiting period for a file that looks incomplete.
 	stale   bool  // The log has said that the file is not in use.
 	failure error // Why the file is not in use; nil if it is, or if it may only be unfinished.
 }
@@ -86,7 +87,7 @@ func (l *List[T]) Reload(key string) {
 	l.mu.Lock()
 	l.key = key
 	l.mu.Unlock()
-	_ = l.load(false) // Run sees the same change, and repeats and reports a failure.
+	_ = l.load(false) // Run notices the same change, retries the load, and reports any error.
 }
 
 // Run reads the file again when it changes, until ctx ends.
@@ -94,8 +95,8 @@ func (l *List[T]) Run(ctx context.Context) {
 	l.watcher.Run(ctx, watch.Options{Load: func() error { return l.load(true) }, Report: l.report})
 }
 
-// load puts the content of the file in use, and logs a change if announce is set.
-func (l *List[T]) load(announce bool) error {
+// load puts the content of the file in use, and logs a change if logChange is set.
+func (l *List[T]) load(logChange bool) error {
 	l.loading.Lock()
 	defer l.loading.Unlock()
 	o := &l.options
@@ -103,12 +104,13 @@ func (l *List[T]) load(announce bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {
-		l.hold = hold{} // A file that comes back is written anew.
+		l.hold = hold{} // If the file reappears, it gets a new waiting period.
 		return err
 	}
 	info, _ := os.Stat(o.File) // nil if the file has just been removed
 	next := version[T]{content, info}
-	if l.inUse.Content != nil && !l.stale && content.Mistakes == nil && content.Version == l.inUse.Version {
+	unchanged := l.inUse.Content != nil && content.Mistakes == nil && content.Version == l.inUse.Version
+	if unchanged && !l.stale {
 		l.use(next)
 		return nil
 	}
@@ -127,7 +129,7 @@ func (l *List[T]) load(announce bool) error {
 		return content.Mistakes
 	}
 	l.use(next)
-	if announce {
+	if logChange {
 		for _, warning := range content.Warnings {
 			o.Log.Warn("a line in a list file may not match what was intended", "key", l.key, "problem", warning)
 		}

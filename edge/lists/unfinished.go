@@ -19,7 +19,9 @@ type version[T any] struct {
 // unfinished returns the sign that next may be only the beginning of what is being written to the file, or "" if there is none.
 func unfinished[T any](file string, inUse, next version[T]) string {
 	switch {
-	case inUse.Content == nil || inUse.Empty || next.Size >= inUse.Size && inUse.Begins(file): // No value can be lost.
+	case inUse.Content == nil || inUse.Empty: // Empty means without values, so none can be lost.
+		return ""
+	case next.Size >= inUse.Size && inUse.Begins(file): // The file still starts with the content in use.
 		return ""
 	case next.Size == 0:
 		return "the file is empty"
@@ -29,7 +31,9 @@ func unfinished[T any](file string, inUse, next version[T]) string {
 		return "a process has it open for writing"
 	case next.Empty: // Comments alone are the way to empty a list at once.
 		return ""
-	case next.Size < inUse.Size && inUse.EndsLine && !next.EndsLine && (inUse.info == nil || os.SameFile(inUse.info, next.info)):
+	}
+	cutWithinLine := next.Size < inUse.Size && inUse.EndsLine && !next.EndsLine
+	if cutWithinLine && (inUse.info == nil || os.SameFile(inUse.info, next.info)) { // A file that was replaced by a rename is complete.
 		return "it has become shorter and ends within a line"
 	}
 	return ""
