@@ -10,29 +10,29 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/evict"
 )
 
-// arrivalReader reads the logs of the other edges, and tells the tracker which evicted clients have returned there. It is not safe for
-// concurrent use.
+// arrivalReader finds the clients that this edge has evicted and that have reconnected through another edge. It fetches each edge's
+// [arrivalLog], a list of recently connected clients, and passes the entries to the tracker. It is not safe for concurrent use.
 type arrivalReader struct {
 	roster  roster
 	tracker *evict.Tracker
 
-	queried time.Time         // When a command has last asked for the report of this edge.
-	fetched time.Time         // When this edge has last asked the others for arrivals.
-	cursors map[string]cursor // How far it has read their logs, by member.
+	lastQuery time.Time // When a waiting drain command last asked for this edge's progress.
+	lastFetch time.Time
+	cursors   map[string]cursor // By the member's name.
 }
 
-// cursor is how far this edge has read the log of another.
+// cursor is how far this edge has read another edge's arrival log.
 type cursor struct {
-	next uint64
-	read time.Time // It has read all arrivals until then.
+	next      uint64    // The sequence number of the first unread arrival.
+	readUntil time.Time // All arrivals up to this time have been read.
 }
 
 func newArrivalReader(members roster, tracker *evict.Tracker) *arrivalReader {
 	return &arrivalReader{roster: members, tracker: tracker, cursors: make(map[string]cursor)}
 }
 
-// noteQuery keeps the reader going for waitMemory, because a command waits for the evicted clients.
-func (r *arrivalReader) noteQuery(now time.Time) { r.queried = now }
+// recordQuery tells the reader that a command waits for the evicted clients. The command counts as waiting until waitIdleTimeout passes.
+func (r *arrivalReader) recordQuery(now time.Time) { r.lastQuery = now }
 
 // hasArrivalLog reports whether a member is alive, and is an edge of a version that logs its arrivals.
 func (p peer) hasArrivalLog() bool {
@@ -40,85 +40,89 @@ func (p peer) hasArrivalLog() bool {
 	return !p.Dead && versionHasLog
 }
 
-// hasRead reports whether this edge has read all arrivals at the other edges up to a time. It is true for the zero time.
-func (r *arrivalReader) hasRead(until, now time.Time) bool {
+// hasReadUntil reports whether this edge has read all arrivals at the other edges up to a time. It is true for the zero time.
+func (r *arrivalReader) hasReadUntil(until, now time.Time) bool {
 	if until.IsZero() {
 		return true
 	}
 	for _, p := range r.roster.peers(now) {
-		if p.hasArrivalLog() && r.cursors[p.Name].read.Before(until) {
+		if p.hasArrivalLog() && r.cursors[p.Name].readUntil.Before(until) {
 			return false
 		}
 	}
 	return true
 }
 
-// fetch asks the other edges for their logs if this edge needs them, but not more often than at queryInterval.
+// fetch asks the other edges for their logs if this edge needs them, at most once per queryInterval.
 func (r *arrivalReader) fetch(s *snapshot, now time.Time) {
-	justFetched := now.Sub(r.fetched) < queryInterval
+	justFetched := now.Sub(r.lastFetch) < queryInterval
 	if justFetched || !r.needsArrivals(s, now) {
 		return
 	}
-	r.fetched = now
+	r.lastFetch = now
 	peers := r.roster.peers(now)
 	maps.DeleteFunc(r.cursors, func(name string, _ cursor) bool { return !containsPeer(peers, name) })
 	for _, p := range peers {
 		if p.hasArrivalLog() {
-			r.roster.send(p.Name, message{Fetch: &arrivalsRequest{r.cursors[p.Name].next, now}})
+			r.roster.send(p.Name, message{Fetch: &arrivalsRequest{After: r.cursors[p.Name].next, Sent: now}})
 		}
 	}
 }
 
-// needsArrivals reports whether this edge has to read the logs of the others. It has to while some of its clients are away, if a command waits or more
-// clients are to be evicted. It also has to after a client has returned, because that client may have been at another edge first.
+// needsArrivals reports whether this edge has to read the other edges' logs. There are two reasons:
+//   - Evicted clients have not reconnected yet, and a command waits or more clients are to be evicted.
+//   - A client has reconnected, but may have reached another edge first and found no session there. It then has to count as lost.
 func (r *arrivalReader) needsArrivals(s *snapshot, now time.Time) bool {
-	commandWaits := now.Sub(r.queried) <= waitMemory
+	commandWaits := now.Sub(r.lastQuery) <= waitIdleTimeout
 	moreToEvict := slices.ContainsFunc(s.evictions, func(e evict.Status) bool { return e.Queued > 0 })
 	returnsMatter := commandWaits || moreToEvict
 	if returnsMatter && r.tracker.Expects() {
 		return true
 	}
-	hasUncheckedReturn := func(count evict.Count) bool { return !r.hasRead(count.Returned, now) }
+	hasUncheckedReturn := func(count evict.Count) bool { return !r.hasReadUntil(count.Returned, now) }
 	return slices.ContainsFunc(r.tracker.Counts(), hasUncheckedReturn)
 }
 
-// take ends the absence of the clients that another edge has connected.
-func (r *arrivalReader) take(from string, p *arrivalsPage, now time.Time) {
-	indexes := bytes.NewReader(p.Indexes)
-	for entries := p.Entries; len(entries) >= arrivalSize; entries = entries[arrivalSize:] {
+// applyPage decodes a page of another edge's log, and tells the tracker that its clients have connected there. An entry has 8 bytes
+// for the client's key and 8 for its age. A parallel list of varints selects each entry's outcome: its endpoint and Session Present.
+func (r *arrivalReader) applyPage(from string, page *arrivalsPage, now time.Time) {
+	indexes := bytes.NewReader(page.Indexes)
+	for entries := page.Entries; len(entries) >= arrivalSize; entries = entries[arrivalSize:] {
 		var o outcome
-		if i, err := binary.ReadUvarint(indexes); err == nil && i < uint64(len(p.Outcomes)) {
-			o = p.Outcomes[i]
+		if i, err := binary.ReadUvarint(indexes); err == nil && i < uint64(len(page.Outcomes)) {
+			o = page.Outcomes[i]
 		}
+		clientKey := binary.BigEndian.Uint64(entries)
 		age := time.Duration(binary.BigEndian.Uint64(entries[8:])) * time.Microsecond
 		// The page was made after the request was sent, so this is the earliest time at which the client can have arrived.
-		r.tracker.ArrivedElsewhere(o.arrival(binary.BigEndian.Uint64(entries), p.Sent.Add(-age)), now)
+		r.tracker.ArrivedElsewhere(o.arrival(clientKey, page.Sent.Add(-age)), now)
 	}
-	r.advanceCursor(from, p, now)
+	r.advanceCursor(from, page, now)
 }
 
-// advanceCursor notes how far this edge has read the log of another, and asks for the next page if there is one. A page that is late or repeated neither
-// moves the cursor back nor causes a request.
-func (r *arrivalReader) advanceCursor(from string, p *arrivalsPage, now time.Time) {
-	at := r.cursors[from]
-	isLastPage := !p.More
-	if isLastPage && p.Sent.After(at.read) {
-		at.read = p.Sent
+// advanceCursor moves the cursor past a page, and requests the next page if there is one. A late or repeated page neither moves the cursor
+// back nor causes a request.
+func (r *arrivalReader) advanceCursor(from string, page *arrivalsPage, now time.Time) {
+	cur := r.cursors[from]
+	isLastPage := !page.More
+	if isLastPage && page.Sent.After(cur.readUntil) {
+		cur.readUntil = page.Sent
 	}
-	hasNewArrivals := p.Next > at.next
+	hasNewArrivals := page.Next > cur.next
 	if !isLastPage && hasNewArrivals {
-		r.roster.send(from, message{Fetch: &arrivalsRequest{p.Next, now}})
+		r.roster.send(from, message{Fetch: &arrivalsRequest{After: page.Next, Sent: now}})
 	}
-	at.next = max(at.next, p.Next)
-	r.cursors[from] = at
+	cur.next = max(cur.next, page.Next)
+	r.cursors[from] = cur
 }
 
-// lacksArrivals reports whether unread logs of other edges could change the count of an endpoint. A client that seems to be away may have arrived at
-// another edge, and one that has returned may have lost its session at another edge first.
-func (r *arrivalReader) lacksArrivals(count evict.Count, stranded bool, now time.Time) bool {
-	awaitsClients := count.Away > 0 && !stranded
-	if awaitsClients && !r.hasRead(now.Add(-reportLifetime), now) {
+// lacksArrivals reports whether unread arrivals could change the count of an endpoint's evicted clients, for the reasons in needsArrivals.
+// upstreamEmptied means that all endpoints of the upstream are drained, so that no client is expected to reconnect.
+func (r *arrivalReader) lacksArrivals(count evict.Count, upstreamEmptied bool, now time.Time) bool {
+	awaitsClients := count.Away > 0 && !upstreamEmptied
+	freshEnough := now.Add(-reportLifetime) // A log may be as old as another edge's progress report.
+	if awaitsClients && !r.hasReadUntil(freshEnough, now) {
 		return true
 	}
-	return !r.hasRead(count.Returned, now)
+	return !r.hasReadUntil(count.Returned, now)
 }

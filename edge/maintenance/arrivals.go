@@ -10,22 +10,26 @@ import (
 )
 
 const (
-	// maxArrivals is the length of the log, which then takes 3 MiB. An edge that misses clients reads it every second.
+	// maxArrivals is the capacity of the log (3 MiB). An edge that waits for evicted clients fetches new entries about every second.
 	maxArrivals = 1 << 17
 	// maxPage is the number of arrivals in one message.
 	maxPage = 1 << 15
-	// arrivalSize is the size of an encoded arrival: the key of the client, and its age in microseconds.
+	// arrivalSize is the size of an encoded arrival: 8 bytes for the client's key, then 8 for the age in microseconds.
 	arrivalSize = 16
-	// maxArrivalAge keeps the connections that an upgrade brings from displacing those that other edges may still look for.
+	// maxArrivalAge limits the age of a logged arrival. Connections inherited in an upgrade count as arrivals too, and the old ones would
+	// overwrite entries that other edges still need.
 	maxArrivalAge = 10 * time.Minute
 )
 
-// arrivalLog holds the latest clients with persistent sessions that this edge has connected. It is always kept, because an evicted client may arrive here before the
-// drain that has evicted it. It is safe for concurrent use.
+// arrivalLog lists the clients with persistent sessions that have recently connected through this edge. An edge that drains a node reads
+// the other edges' logs to learn that its evicted clients have reconnected there.
+//
+// The log is also written outside drains, because an evicted client may reconnect here before gossip has delivered the drain command.
+// It is safe for concurrent use.
 type arrivalLog struct {
 	mu      sync.Mutex
-	entries []arrival // A ring, once it is full.
-	count   uint64    // Of all arrivals so far.
+	entries []arrival // A ring buffer.
+	count   uint64    // All arrivals so far, including overwritten ones.
 }
 
 type arrival struct {
@@ -34,7 +38,7 @@ type arrival struct {
 	outcome unique.Handle[outcome]
 }
 
-// outcome is where a client has arrived, and whether it has found its session there.
+// outcome is the endpoint that accepted a client, and whether the client's session was present there.
 type outcome struct {
 	Endpoint string         `json:"endpoint"`
 	Name     string         `json:"name,omitempty"`
@@ -48,12 +52,12 @@ func (o outcome) arrival(key uint64, at time.Time) served.Arrival {
 // arrivalsRequest asks an edge for its log.
 type arrivalsRequest struct {
 	After uint64    `json:"after"` // How many arrivals the sender has read.
-	Sent  time.Time `json:"sent"`  // By the clock of the sender, which gets it back.
+	Sent  time.Time `json:"sent"`  // By the sender's clock. The response echoes it.
 }
 
 // arrivalsPage is a part of the log. It has ages instead of times, so that the clocks of two edges need not agree.
 type arrivalsPage struct {
-	Sent    time.Time `json:"sent"` // That of the request.
+	Sent    time.Time `json:"sent"` // Copied from the request.
 	Entries []byte    `json:"entries,omitempty"`
 	// Indexes has a varint for each entry, which selects one of Outcomes. Older versions send neither.
 	Indexes  []byte    `json:"indexes,omitempty"`
@@ -63,7 +67,7 @@ type arrivalsPage struct {
 }
 
 func (l *arrivalLog) add(a served.Arrival) {
-	entry := arrival{a.Key, a.At.UnixNano(), unique.Make(outcome{a.Endpoint, a.Name, a.Session})}
+	entry := arrival{key: a.Key, at: a.At.UnixNano(), outcome: unique.Make(outcome{Endpoint: a.Endpoint, Name: a.Name, Session: a.Session})}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.entries) < maxArrivals {
@@ -73,7 +77,7 @@ func (l *arrivalLog) add(a served.Arrival) {
 	l.count++
 }
 
-// page returns the arrivals that follow those which another edge has read. It begins with the oldest one if the log has dropped some of them.
+// page returns the next arrivals that the requesting edge has not read. It skips arrivals that have been overwritten.
 func (l *arrivalLog) page(r arrivalsRequest, now time.Time) *arrivalsPage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -95,11 +99,11 @@ func (l *arrivalLog) page(r arrivalsRequest, now time.Time) *arrivalsPage {
 	return p
 }
 
-// oldest returns the number of the oldest arrival that the log still has. l.mu is held.
+// oldest returns the sequence number of the oldest arrival that the log still has. l.mu is held.
 func (l *arrivalLog) oldest() uint64 { return l.count - uint64(len(l.entries)) }
 
-// missing returns the latest arrivals that have found no session, in their order.
-func (l *arrivalLog) missing() (found []served.Arrival) {
+// withMissingSession returns the latest arrivals whose session was not present, oldest first.
+func (l *arrivalLog) withMissingSession() (found []served.Arrival) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for n := l.oldest(); n < l.count; n++ {
@@ -111,22 +115,23 @@ func (l *arrivalLog) missing() (found []served.Arrival) {
 	return found[max(len(found)-maxPage, 0):]
 }
 
-// Arrived takes note of a client that an upstream has accepted or refused.
+// Arrived records a client that an upstream has accepted or refused.
 func (c *Coordinator) Arrived(a served.Arrival, now time.Time) {
 	c.tracker.Arrived(a)
-	if c.latest.Load().logsArrival(a, now) {
+	if c.latest.Load().shouldLogArrival(a, now) {
 		c.arrivals.add(a)
 	}
 }
 
-// logsArrival reports whether an arrival belongs in the log: the client was accepted lately, and another edge or the next process may look for it.
-func (s *snapshot) logsArrival(a served.Arrival, now time.Time) bool {
+// shouldLogArrival reports whether a client was accepted recently, and another edge or the next process may look for it in the log.
+func (s *snapshot) shouldLogArrival(a served.Arrival, now time.Time) bool {
 	accepted := a.Endpoint != ""
 	hasReaders := s.view.Member || s.process.Upgrading
 	if !accepted || !hasReaders {
 		return false
 	}
-	// A client without a session is looked for only if it had one before, which is too rare to let such clients fill the log except during a drain.
+	// A client that had a persistent session when it was evicted may reconnect without asking for one. That is rare, and such clients
+	// could fill the log, so they are logged only during a drain.
 	mayHaveHadSession := a.HasID && s.draining
 	if !a.Persistent && !mayHaveHadSession {
 		return false

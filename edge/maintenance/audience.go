@@ -6,15 +6,16 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
-// audience is the members of gossip as a command sees them.
+// audience says which gossip members a maintenance command reaches.
 type audience struct {
-	self  string // The host of this edge. It is empty without gossip.
-	edges []peer // The other edges that the command concerns.
-	// These are as in [Progress].
-	uncounted, presumedAgents []string
+	self      string   // The host of this edge. It is empty without gossip.
+	edges     []peer   // The other edges that the command reaches.
+	uncounted []string // The hosts of the edges that it does not reach.
+	// The hosts of members that announce endpoints, as agents do, but are too old to say whether they are edges too.
+	presumedAgents []string
 }
 
-// audienceOf sorts the other members into the edges that a command concerns, the edges that it does not reach, and the presumed agents.
+// audienceOf returns the audience of a command. A local command (--local) reaches no other edge.
 func (r roster) audienceOf(view *intent.View, local bool, now time.Time) audience {
 	a := audience{self: r.ownHost(), uncounted: []string{}}
 	commandIsShared := view.Shared && !local
@@ -24,7 +25,7 @@ func (r roster) audienceOf(view *intent.View, local bool, now time.Time) audienc
 			if !p.Dead && !local {
 				a.presumedAgents = append(a.presumedAgents, p.Host)
 			}
-		case commandIsShared && p.followsCommands():
+		case commandIsShared && p.obeysCommands():
 			a.edges = append(a.edges, p)
 		default:
 			a.uncounted = append(a.uncounted, p.Host)
@@ -33,11 +34,12 @@ func (r roster) audienceOf(view *intent.View, local bool, now time.Time) audienc
 	return a
 }
 
-// override returns the result of a command that forces a move or cancels a rebalance.
-func (a audience) override() *Override {
+// tooOldToOverride lists the edges whose version can neither force a move nor cancel a rebalance.
+func (a audience) tooOldToOverride() *Override {
 	o := &Override{TooOld: []string{}}
 	for _, p := range a.edges {
-		if !p.knowsForce && p.role != undecided {
+		versionIsKnown := p.role != undecided // The role record also lists the version's features.
+		if versionIsKnown && !p.knowsForce {
 			o.TooOld = append(o.TooOld, p.Host)
 		}
 	}

@@ -16,12 +16,12 @@ import (
 
 var errUpgrading = errors.New("mqedge is being upgraded: try again in a moment")
 
-// AllEdges is [Outcome].On for a shared command. [Drains] names the edges that it does not reach.
+// AllEdges is [Outcome].On for a command that gossip passes to the other edges. [Drains] lists the edges that ignore or miss the command.
 const AllEdges = "all edges"
 
-// Outcome is what every command says about its reach.
+// Outcome is the part of a result that all commands have in common.
 type Outcome struct {
-	// On says for people which edges the command affects. It is empty if this process is not a member of gossip.
+	// On names the affected edges in human-readable form. It is empty if this process is not a member of gossip.
 	On string `json:"on,omitempty"`
 	// Unsaved says why a restart will end the effect of the command. It is empty if the command is in the state file.
 	Unsaved string `json:"unsaved,omitempty"`
@@ -31,9 +31,9 @@ type Outcome struct {
 	Override *Override `json:"override,omitempty"`
 }
 
-// Override says which edges ignore that a move is forced, or that a rebalance is canceled.
+// Override is the result of forcing a move or canceling a rebalance.
 type Override struct {
-	TooOld []string `json:"too_old"` // Their hosts.
+	TooOld []string `json:"too_old"` // The hosts of the edges whose version cannot do that.
 }
 
 // Change is what a drain or its end has changed.
@@ -44,11 +44,12 @@ type Change struct {
 	Command string `json:"command,omitempty"`
 	// Emptied are the upstreams of these endpoints in which no endpoint is left for clients.
 	Emptied []string `json:"emptied,omitempty"`
-	// LeftOut are the unnamed endpoints at the address of a host that may belong to another node.
+	// LeftOut are the endpoints that the drain of a host skips although they have its address. No name ties them to the host's nodes,
+	// and another node may use the same address.
 	LeftOut []Endpoint `json:"left_out,omitempty"`
-	// Doubtful are the broker endpoints of this edge whose clients stay, although they may be on the drained node.
+	// Doubtful are broker endpoints that may lead to the drained node too, for example under a second address. Their clients are not evicted.
 	Doubtful []Endpoint `json:"doubtful,omitempty"`
-	// OfNode is the full name of the node, if the command means one.
+	// OfNode is the full name of the node, if the target is a node.
 	OfNode string `json:"-"`
 }
 
@@ -60,9 +61,10 @@ type Endpoint struct {
 	Node     string `json:"node,omitempty"`
 }
 
-// command runs write, puts its result in force, and saves it. After is called with the state that results.
-func (c *Coordinator) command(local bool, now time.Time, write func(*intent.Book) error, after func(*snapshot)) (Outcome, error) {
-	o, err := c.apply(local, now, write, after)
+// runCommand calls write, which stores the command's records through an [intent.Book]. It then applies the records to this edge, and saves
+// the state file. If afterApply is not nil, it is called with the resulting state.
+func (c *Coordinator) runCommand(local bool, now time.Time, write func(*intent.Book) error, afterApply func(*snapshot)) (Outcome, error) {
+	o, err := c.applyCommand(local, now, write, afterApply)
 	if err != nil {
 		return o, err
 	}
@@ -73,12 +75,12 @@ func (c *Coordinator) command(local bool, now time.Time, write func(*intent.Book
 	return o, nil
 }
 
-// moveCommand runs a command about a move. Overrides says whether it forces or cancels one in a way that older edges do not know.
-func (c *Coordinator) moveCommand(local, overrides bool, now time.Time, write func(*intent.Book) error) (Outcome, error) {
+// runMoveCommand is runCommand for a command that moves clients. If forceOrCancel is set, it also fills [Outcome].Override.
+func (c *Coordinator) runMoveCommand(local, forceOrCancel bool, now time.Time, write func(*intent.Book) error) (Outcome, error) {
 	var override *Override
-	o, err := c.command(local, now, func(b *intent.Book) error {
-		if overrides {
-			override = c.roster.audienceOf(&b.View, local, now).override()
+	o, err := c.runCommand(local, now, func(b *intent.Book) error {
+		if forceOrCancel {
+			override = c.roster.audienceOf(&b.View, local, now).tooOldToOverride()
 		}
 		return write(b)
 	}, nil)
@@ -86,28 +88,28 @@ func (c *Coordinator) moveCommand(local, overrides bool, now time.Time, write fu
 	return o, err
 }
 
-// apply is the part of a command that needs the lock. It fails once the next process has got the state.
-func (c *Coordinator) apply(local bool, now time.Time, write func(*intent.Book) error, after func(*snapshot)) (Outcome, error) {
+// applyCommand is the part of runCommand that needs the lock. It fails after an upgrade has handed the state to the next process.
+func (c *Coordinator) applyCommand(local bool, now time.Time, write func(*intent.Book) error, afterApply func(*snapshot)) (Outcome, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.frozen {
+	if c.handedOver {
 		return Outcome{}, errUpgrading
 	}
-	b := c.book(now)
-	o := Outcome{On: scope(&b.View, local)}
+	b := c.intentBook(now)
+	o := Outcome{On: describeScope(&b.View, local)}
 	if err := write(b); err != nil {
 		return o, err
 	}
 	c.step(now)
 	c.Wake()
-	if after != nil {
-		after(c.latest.Load())
+	if afterApply != nil {
+		afterApply(c.latest.Load())
 	}
 	return o, nil
 }
 
-// scope returns the text of [Outcome].On for a command with or without --local.
-func scope(v *intent.View, local bool) string {
+// describeScope returns the text of [Outcome].On for a command with or without --local.
+func describeScope(v *intent.View, local bool) string {
 	switch {
 	case v.Shared && !local:
 		return AllEdges
@@ -121,34 +123,35 @@ func scope(v *intent.View, local bool) string {
 func (c *Coordinator) Preview(t intent.Target, local bool, now time.Time) (Change, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b := c.book(now)
-	_, change, err := find(b.Desired(), t)
-	change.On = scope(&b.View, local)
+	b := c.intentBook(now)
+	_, change, err := resolveTarget(b.Desired(), t)
+	change.On = describeScope(&b.View, local)
 	return change, err
 }
 
-// find returns the target that an operator means, with its endpoints and the upstreams that its drain leaves empty.
-func find(s intent.State, t intent.Target) (intent.Target, Change, error) {
+// resolveTarget looks up the target that an operator has typed. It returns the full target, and what draining it would change.
+func resolveTarget(s intent.State, t intent.Target) (intent.Target, Change, error) {
 	t, err := s.Find(t)
 	if err != nil {
 		return t, Change{}, err
 	}
 	return t, Change{
-		Endpoints: endpointsOf(s.Of(t)), Emptied: s.EmptiedBy(t), LeftOut: endpointsOf(s.LeftOut(t)), Doubtful: endpointsOf(s.Doubtful(t)), OfNode: t.Node,
+		Endpoints: endpointsOf(s.Of(t)), Emptied: s.EmptiedBy(t),
+		LeftOut: endpointsOf(s.LeftOut(t)), Doubtful: endpointsOf(s.Doubtful(t)), OfNode: t.Node,
 	}, nil
 }
 
 func endpointsOf(states []intent.EndpointState) (endpoints []Endpoint) {
 	for _, e := range states {
-		endpoints = append(endpoints, Endpoint{e.Upstream, e.Address, e.Name, e.Node})
+		endpoints = append(endpoints, Endpoint{Upstream: e.Upstream, Endpoint: e.Address, Name: e.Name, Node: e.Node})
 	}
 	return endpoints
 }
 
-// Drain stops new connections to an endpoint, a node or a host, and evicts its clients unless they are to stay.
+// Drain stops new connections to an endpoint, a node or a host, and evicts its clients unless how.Keep is set.
 func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (change Change, err error) {
-	o, err := c.moveCommand(how.Local, how.Force, now, func(b *intent.Book) (err error) {
-		t, change, err = find(b.Desired(), t)
+	o, err := c.runMoveCommand(how.Local, how.Force, now, func(b *intent.Book) (err error) {
+		t, change, err = resolveTarget(b.Desired(), t)
 		if err != nil {
 			return err
 		}
@@ -162,8 +165,8 @@ func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (cha
 
 // Enable ends the drain of an endpoint, a node or a host. Clients that have not been evicted yet stay.
 func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change Change, err error) {
-	o, err := c.command(local, now, func(b *intent.Book) (err error) {
-		t, change, err = find(b.Desired(), t)
+	o, err := c.runCommand(local, now, func(b *intent.Book) (err error) {
+		t, change, err = resolveTarget(b.Desired(), t)
 		if err != nil {
 			return err
 		}
@@ -177,30 +180,31 @@ func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change
 	return change, err
 }
 
-// Rebalance spreads the connections of an upstream evenly over its endpoints, once. It returns the time that this is to take.
+// Rebalance spreads the connections of an upstream evenly over its endpoints, once. It returns the planned duration.
 func (c *Coordinator) Rebalance(upstream string, how intent.How, now time.Time) (over time.Duration, o Outcome, err error) {
-	o, err = c.moveCommand(how.Local, how.Force, now, func(b *intent.Book) error {
+	o, err = c.runMoveCommand(how.Local, how.Force, now, func(b *intent.Book) error {
 		over = how.OverOr(b.View.Over)
 		return b.Rebalance(upstream, how)
 	})
-	o.Unsaved = "" // A restart spreads the clients anyway.
+	o.Unsaved = "" // No warning is needed, because a restart spreads the clients anyway.
 	return over, o, err
 }
 
 // CancelRebalance ends the manual rebalance of an upstream. Clients that have not been evicted yet stay.
 func (c *Coordinator) CancelRebalance(upstream string, local bool, now time.Time) (Outcome, error) {
-	return c.moveCommand(local, true, now, func(b *intent.Book) error { return b.CancelRebalance(upstream, local) })
+	return c.runMoveCommand(local, true, now, func(b *intent.Book) error { return b.CancelRebalance(upstream, local) })
 }
 
-// ForceReroute disconnects the clients that the shares of a listener send to another upstream, even if that cannot take them.
+// ForceReroute disconnects the clients that the shares of a listener send to another upstream, even if that upstream cannot accept them.
 func (c *Coordinator) ForceReroute(listener string, local bool, now time.Time) (Outcome, error) {
-	return c.moveCommand(local, true, now, func(b *intent.Book) error { return b.ForceReroute(listener, local) })
+	return c.runMoveCommand(local, true, now, func(b *intent.Book) error { return b.ForceReroute(listener, local) })
 }
 
-// SetShare sets the share of a route by hand. It returns how many clients this edge evicts.
+// SetShare sets the share of a route to size, overriding inFile, the share in the configuration file. Both are in thousandths of a percent.
+// It returns how many clients this edge evicts.
 func (c *Coordinator) SetShare(r intent.Route, size, inFile int, local bool, now time.Time) (clients int, o Outcome, err error) {
 	var before string
-	o, err = c.command(local, now, func(b *intent.Book) error {
+	o, err = c.runCommand(local, now, func(b *intent.Book) error {
 		before = c.latest.Load().reroute(r.Listener).ID
 		return b.SetShare(r, size, inFile, local)
 	}, func(s *snapshot) {
@@ -213,18 +217,18 @@ func (c *Coordinator) SetShare(r intent.Route, size, inFile int, local bool, now
 	return clients, o, err
 }
 
-// Banning is what a new ban has done.
+// Banning is the result of a ban, which the manual calls a block.
 type Banning struct {
 	Outcome
 	Ban      intent.Ban `json:"block"`
 	Kicked   int        `json:"kicked"`   // Connections that were closed on this edge.
-	Assigned int        `json:"assigned"` // Those of them whose client id came from the endpoint, and may be another one the next time.
+	Assigned int        `json:"assigned"` // How many of Kicked had a broker-assigned client id, which may change on reconnect.
 }
 
-// Ban keeps clients out for a time, and closes their connections. Unlike [Coordinator.Kick], it does not wait for other edges.
+// Ban refuses clients for a time, and closes their connections. Unlike [Coordinator.Kick], it does not wait for other edges.
 func (c *Coordinator) Ban(f group.Filter, lasts time.Duration, local bool, now time.Time) (result Banning, err error) {
 	// One eviction serves all bans, so the result is its counts after the command minus those before it.
-	count := func(s *snapshot, sign int) {
+	addBanCounts := func(s *snapshot, sign int) {
 		for _, e := range s.evictions {
 			if e.ID == evict.BansGoal {
 				result.Kicked += sign * e.Closed
@@ -232,12 +236,12 @@ func (c *Coordinator) Ban(f group.Filter, lasts time.Duration, local bool, now t
 			}
 		}
 	}
-	o, err := c.command(local, now, func(b *intent.Book) error {
-		count(c.latest.Load(), -1)
+	o, err := c.runCommand(local, now, func(b *intent.Book) error {
+		addBanCounts(c.latest.Load(), -1)
 		_, err := b.Ban(f, lasts, local)
 		return err
 	}, func(s *snapshot) {
-		count(s, 1)
+		addBanCounts(s, 1)
 		result.Ban, _ = s.state.Bans.Of(f)
 	})
 	result.Outcome = o
@@ -246,7 +250,8 @@ func (c *Coordinator) Ban(f group.Filter, lasts time.Duration, local bool, now t
 
 // Unban ends the ban that has this filter. The error is [intent.ErrNotBanned] if there is nothing to end.
 func (c *Coordinator) Unban(f group.Filter, now time.Time) error {
-	_, err := c.command(false, now, func(b *intent.Book) error { return b.Unban(f) }, nil)
+	const local = false
+	_, err := c.runCommand(local, now, func(b *intent.Book) error { return b.Unban(f) }, nil)
 	return err
 }
 
@@ -264,7 +269,7 @@ func (c *Coordinator) Bans(now time.Time) []intent.Ban {
 	return bans
 }
 
-// encodeCommand returns a text that describes a command completely, so that a wait needs no state and continues after an upgrade.
+// encodeCommand returns a text that contains the whole command, so that `drain --wait` needs no state here and survives an upgrade.
 func encodeCommand(c intent.Command) string {
 	data, _ := json.Marshal(c) // This cannot fail for these types.
 	return base64.RawURLEncoding.EncodeToString(data)

@@ -20,7 +20,7 @@ const (
 	idleInterval    = time.Second            // Between two steps during a drain or an eviction.
 	busyInterval    = 250 * time.Millisecond // Between two steps while connections are being closed.
 	closeInterval   = 10 * time.Millisecond  // Between two batches of closes.
-	prolongInterval = 10 * time.Minute
+	prolongInterval = 10 * time.Minute       // Between two extensions of the records' lifetimes.
 )
 
 // DataPath is the listeners and pools of an edge.
@@ -28,13 +28,14 @@ type DataPath interface {
 	evict.DataPath
 	// View describes them as they are now. It may call successors to learn which upstreams were renamed.
 	View(successors func() intent.Successors) intent.View
-	// Apply puts the drains and shares of a state in force for new connections. It returns a number that changes whenever routes or shares have.
+	// Apply applies a state's drains and shares to new connections. It returns a number that changes whenever routes or shares change.
 	Apply(*intent.State) (routes uint64)
-	// CRLVersion is 0 if no listener has a CRL. Otherwise it changes with every new CRL that comes without a change of the routes.
+	// CRLVersion is 0 if no listener has a CRL. Otherwise it changes with every new CRL. It need not change if the routes change
+	// too, because a change of the routes already causes a search for revoked certificates.
 	CRLVersion() uint64
 }
 
-// Process is the condition of the process.
+// Process describes whether this process is in an upgrade, or short of resources.
 type Process struct {
 	// Upgrading is set while connections pass from one process to another.
 	Upgrading bool
@@ -54,8 +55,8 @@ type Options struct {
 	Peers   Peers
 	Devices Devices
 	Process func() Process
-	// AddChecks completes endpoints with the results of their checks, and drops those that the edge no longer uses. Known is false while the
-	// edge is starting. It is called concurrently.
+	// AddChecks adds the results of health checks to endpoints, and drops the endpoints that the edge no longer uses. known is false while
+	// the edge is starting. It is called concurrently.
 	AddChecks func([]EndpointFitness) (checked []EndpointFitness, known bool)
 	// Save writes the store to the state file. The text of an error tells the operator why a restart will end the effect of a command.
 	Save   func() error
@@ -63,59 +64,63 @@ type Options struct {
 	Log    *slog.Logger
 }
 
-// Coordinator keeps an edge in the state that its intents demand. It is safe for concurrent use.
+// Coordinator carries out an edge's intents: the drains, route shares, bans, kicks and rebalances that are stored as records. It works in
+// steps. Each step computes the desired state from the records, and evicts the clients that do not fit it. It is safe for concurrent use.
 type Coordinator struct {
 	o        Options
 	roster   roster
 	wake     chan struct{}
 	exchange *Exchange
 	tracker  evict.Tracker
-	arrivals arrivalLog
+	arrivals arrivalLog // The clients that have recently connected here.
 	latest   atomic.Pointer[snapshot]
-	// settled is the latest snapshot from outside an upgrade. Connections that pass to the next process must not seem to have left their endpoint.
-	settled atomic.Pointer[snapshot]
+	// The status uses this snapshot, because during an upgrade the connections that are handed over would seem to have left their endpoints.
+	latestOutsideUpgrade atomic.Pointer[snapshot]
 
-	mu         sync.Mutex // One step or command at a time. It guards the following fields.
-	reconciler *evict.Reconciler
-	waiter     *waiter
-	reporter   *reporter
-	elsewhere  *arrivalReader
-	followed   map[string]uint64 // The stamps of the shares that this edge has reported on, by key.
+	mu           sync.Mutex // One step or command at a time. It guards the following fields.
+	reconciler   *evict.Reconciler
+	waiter       *waiter           // Collects all edges' reports for `mqedge drain --wait`.
+	reporter     *reporter         // Builds this edge's report.
+	peerArrivals *arrivalReader    // Finds evicted clients that have reconnected through other edges.
+	ackedShares  map[string]uint64 // By route key, the stamp (version) of the share that publishShareAck last acknowledged.
 
-	configured bool
-	inherited  bool           // An upgrade has started this process.
-	frozen     bool           // The next process has got the state.
-	stopOver   *time.Duration // Set when the process ends. Its clients leave over this time.
-	stopping   bool           // The process is about to end.
-	prolonged  time.Time      // When the records were last prolonged.
-	complaint  string         // The latest error of the store, which is logged once.
+	configured       bool
+	startedByUpgrade bool
+	handedOver       bool           // An upgrade has passed the state to the next process.
+	stopping         bool           // Shutdown has begun.
+	closeAllOver     *time.Duration // The time over which shutdown closes the connections. Nil until CloseClients is called.
+	lastProlong      time.Time
+	lastStoreError   string
 }
 
 // snapshot is the result of a step. Readers use it without the lock, because a step may visit a million connections.
 type snapshot struct {
-	view      intent.View
-	state     intent.State
-	evictions []evict.Status
-	remedies  map[string]Remedy       // Of the paused evictions, by ID.
-	finished  map[string]evict.Status // The latest eviction of each listener's shares, after it has ended.
-	live      []LiveMoves             // In the order of their upstreams' names.
-	process   Process
-	draining  bool // An endpoint is drained manually.
+	view             intent.View
+	state            intent.State
+	evictions        []evict.Status
+	remedies         map[string]Remedy       // How to end each paused eviction, by its ID.
+	finishedReroutes map[string]evict.Status // By listener. A reroute is the eviction that a changed share causes.
+	live             []LiveMoves             // In the order of their upstreams' names.
+	process          Process
+	draining         bool // An endpoint is drained manually.
 }
 
 // New returns a coordinator that does nothing until [Coordinator.Configure] is called.
 func New(o Options) *Coordinator {
-	c := &Coordinator{o: o, roster: roster{o.Peers, o.Store}, wake: make(chan struct{}, 1), followed: make(map[string]uint64)}
+	c := &Coordinator{
+		o: o, roster: roster{gossip: o.Peers, store: o.Store}, wake: make(chan struct{}, 1), ackedShares: make(map[string]uint64),
+	}
 	c.exchange = newExchange(c, c.roster, o)
 	c.waiter = newWaiter(c.roster, o.Store)
-	c.elsewhere = newArrivalReader(c.roster, &c.tracker)
-	c.reporter = &reporter{path: o.Path, process: o.Process, tracker: &c.tracker, elsewhere: c.elsewhere, run: o.Random.Uint32() | 1}
+	c.peerArrivals = newArrivalReader(c.roster, &c.tracker)
+	runID := o.Random.Uint32() | 1 // Never 0, which means unknown.
+	c.reporter = &reporter{path: o.Path, process: o.Process, tracker: &c.tracker, peerArrivals: c.peerArrivals, runID: runID}
 	c.reconciler = evict.New(o.Path, &c.tracker, o.Random)
 	c.latest.Store(&snapshot{})
 	return c
 }
 
-// Exchange returns the part of this edge that asks all edges for forecasts, for their checks and for devices.
+// Exchange returns the part of this edge that asks all edges what a drain would do, how healthy the endpoints are, or where a device is.
 func (c *Coordinator) Exchange() *Exchange { return c.exchange }
 
 // Configure calls change, which gives the data path a new configuration, and applies the intents to it. No step sees half of the change.
@@ -123,11 +128,11 @@ func (c *Coordinator) Configure(change func(), now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change()
-	if hasRestarted := !c.configured && !c.inherited; hasRestarted {
-		c.complain(c.book(now).FinishRebalances()) // All clients connect anew, and are balanced as they do.
+	if hasRestarted := !c.configured && !c.startedByUpgrade; hasRestarted {
+		c.logStoreError(c.intentBook(now).FinishRebalances()) // All clients connect anew, and are balanced as they do.
 	}
 	c.configured = true
-	c.complain(c.book(now).Configured())
+	c.logStoreError(c.intentBook(now).Configured()) // This records renames, and ends outdated manual shares.
 	c.step(now)
 }
 
@@ -143,12 +148,13 @@ func (c *Coordinator) Wake() { beat.Wake(c.wake) }
 
 // Run takes steps until ctx ends.
 func (c *Coordinator) Run(ctx context.Context) {
-	// An edge that has just joined routes by its file until another edge objects to the mark of a share, so the mark must not wait for an idle step.
+	// A record of KindAbandonedShare claims that no edge uses a manually set share any more, so edges that join ignore the share. If this
+	// edge still uses the share, it must delete that record at once, not at its next periodic step.
 	changed, stop := c.o.Store.Subscribe(append(intent.Kinds(), intent.KindAbandonedShare)...)
 	defer stop()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	var stepped time.Time
+	var lastStep time.Time
 	for {
 		due := false
 		select {
@@ -162,9 +168,9 @@ func (c *Coordinator) Run(ctx context.Context) {
 		}
 		c.mu.Lock()
 		now := time.Now()
-		if due || now.Sub(stepped) >= busyInterval {
+		if due || now.Sub(lastStep) >= busyInterval {
 			c.step(now)
-			stepped = now
+			lastStep = now
 		} else {
 			c.reconciler.Advance(now)
 		}
@@ -189,7 +195,8 @@ func (c *Coordinator) nextInterval() time.Duration {
 	return beat.Until(beat.IdleInterval)
 }
 
-// BeginStop ends the evictions whose clients could not come back, because the process is about to end.
+// BeginStop is called when shutdown begins. It ends evictions such as rebalances, whose clients could not reconnect to this process.
+// Manual drains, kicks, bans and revocations continue.
 func (c *Coordinator) BeginStop(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -202,17 +209,19 @@ func (c *Coordinator) CloseClients(over time.Duration, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stopping = true
-	c.stopOver = &over
+	c.closeAllOver = &over
 	c.step(now)
 	c.Wake()
 }
 
-// BannedUntil returns until when a client is kept out, as [intent.Bans.Until] does. It is called for every connection, request and call, so it takes no lock.
+// BannedUntil returns when a client's ban ends, as [intent.Bans.Until] does. It is called for every connection, request and call, so it
+// takes no lock.
 func (c *Coordinator) BannedUntil(clientID, username string, address netip.Addr) time.Time {
 	return c.latest.Load().state.Bans.Until(clientID, username, address)
 }
 
-func (c *Coordinator) book(now time.Time) *intent.Book {
+// intentBook returns an object that reads and writes the intents, given the current listeners and pools.
+func (c *Coordinator) intentBook(now time.Time) *intent.Book {
 	b := &intent.Book{Store: c.o.Store, Now: now, IsRunning: c.roster.isRunning}
 	b.View = c.o.Path.View(b.Successors)
 	return b
@@ -225,20 +234,24 @@ func (c *Coordinator) step(now time.Time) {
 	}
 	before := c.latest.Load()
 	process := c.o.Process()
-	process.Upgrading = process.Upgrading || c.frozen
-	b := c.book(now)
+	process.Upgrading = process.Upgrading || c.handedOver
+	b := c.intentBook(now)
 	c.maintainRecords(b, process)
-	next := &snapshot{view: b.View, state: b.Desired(), finished: before.finished, evictions: before.evictions, live: before.live, process: process}
+	next := &snapshot{
+		view: b.View, state: b.Desired(), process: process,
+		finishedReroutes: before.finishedReroutes, evictions: before.evictions, live: before.live,
+	}
 	next.remedies = before.remedies
 	next.draining = slices.ContainsFunc(next.state.Endpoints, func(e intent.EndpointState) bool { return e.Drain != nil })
 	c.countMovesInFlight(&next.state)
 
 	// New connections come first, so that no evicted client returns to where it was.
 	routes := c.o.Path.Apply(&next.state)
-	published := *next
-	c.latest.Store(&published)
+	// BannedUntil must see new bans before their clients are closed. Readers get a copy, because next still changes.
+	interim := *next
+	c.latest.Store(&interim)
 
-	c.tracker.Watch(c.watched(&next.state, process), now)
+	c.tracker.Watch(c.watchedEndpoints(&next.state, process), now)
 	if !process.Upgrading { // The other process may have the connections of an endpoint that seems empty.
 		c.tracker.NoteStops(next.state.Endpoints, now)
 	}
@@ -251,25 +264,27 @@ func (c *Coordinator) step(now time.Time) {
 	c.finishEvictions(b, next)
 	c.latest.Store(next)
 	if !process.Upgrading {
-		c.settled.Store(next)
+		c.latestOutsideUpgrade.Store(next)
 	}
 	changeLog{c.o.Log}.logChanges(before, next)
 	c.logLive(next)
-	c.publish(next, now)
-	c.elsewhere.fetch(next, now)
+	c.publishMemberRecords(next, now)
+	c.peerArrivals.fetch(next, now)
 }
 
-// maintainRecords notes what has happened since the last step, and prolongs the records when that is due. c.mu is held.
+// maintainRecords stores events since the last step, such as withdrawn endpoints (b.Follow), and keeps needed records from expiring
+// (b.Prolong). c.mu is held.
 func (c *Coordinator) maintainRecords(b *intent.Book, process Process) {
-	c.complain(b.Follow(!process.Upgrading))
-	if b.Now.Sub(c.prolonged) >= prolongInterval {
+	seesAllConnections := !process.Upgrading
+	c.logStoreError(b.Follow(seesAllConnections))
+	if b.Now.Sub(c.lastProlong) >= prolongInterval {
 		b.Prolong()
-		c.prolonged = b.Now
+		c.lastProlong = b.Now
 	}
 }
 
-// countMovesInFlight raises the connections of each endpoint to the number of live moves that are leaving it. A client in a live move may have no
-// connection to its old endpoint any more, but its session is still there. c.mu is held.
+// countMovesInFlight raises each endpoint's connection count to at least the number of live moves that are leaving it. A client in a live
+// move may have no connection to its old endpoint any more, but its session is still there. c.mu is held.
 func (c *Coordinator) countMovesInFlight(s *intent.State) {
 	inFlight := c.reconciler.InFlight()
 	for i, e := range s.Endpoints {
@@ -279,7 +294,8 @@ func (c *Coordinator) countMovesInFlight(s *intent.State) {
 
 // goals returns which connections have to leave: because of the intents, of a revoked certificate, or of the end of the process. c.mu is held.
 func (c *Coordinator) goals(s *snapshot) []evict.Goal {
-	goals := evict.Goals(&s.state, s.view.Over)
+	defaultDuration := s.view.Over
+	goals := evict.Goals(&s.state, defaultDuration)
 	if s.process.Upgrading { // Even a forced move waits, because neither process sees all connections.
 		for i := range goals {
 			goals[i].Forced = false
@@ -289,26 +305,26 @@ func (c *Coordinator) goals(s *snapshot) []evict.Goal {
 		goals = append(goals, evict.Revocations(version))
 	}
 	if c.stopping {
-		goals = evict.Stopping(goals, c.stopOver)
+		goals = evict.Stopping(goals, c.closeAllOver)
 	}
 	return goals
 }
 
-// watched returns the endpoints whose sessions are counted: those whose clients have to leave. An endpoint stays among them after its last connection
-// has ended if it is drained, or while an upgrade may still bring connections.
-func (c *Coordinator) watched(s *intent.State, p Process) (places []evict.Watched) {
+// watchedEndpoints returns the endpoints whose clients have to leave, so that the tracker counts their sessions. An empty endpoint stays
+// watched if it is drained, or while an upgrade may still bring connections.
+func (c *Coordinator) watchedEndpoints(s *intent.State, p Process) (watched []evict.Watched) {
 	for _, e := range s.Endpoints {
 		clientsMustLeave := e.Drain != nil || e.Withdrawn || e.Down
 		if clientsMustLeave {
-			places = append(places, evict.Watched{Place: e.Place, Name: e.Name, Node: e.Node})
+			watched = append(watched, evict.Watched{Place: e.Place, Name: e.Name, Node: e.Node})
 		}
 	}
 	for _, count := range c.tracker.Counts() {
 		if _, drained := s.Drains.Of(count.Subject()); drained || p.Upgrading {
-			places = append(places, count.Watched)
+			watched = append(watched, count.Watched)
 		}
 	}
-	return places
+	return watched
 }
 
 // finishEvictions records the end of each rebalance and reroute that is done. No other kind of eviction is ever done.
@@ -318,30 +334,31 @@ func (c *Coordinator) finishEvictions(b *intent.Book, s *snapshot) {
 			continue
 		}
 		if e.Rebalance != nil {
-			c.complain(b.FinishRebalance(*e.Rebalance))
+			c.logStoreError(b.FinishRebalance(*e.Rebalance))
 			continue
 		}
-		c.complain(b.FinishReroute(e.Reroute.Listener))
-		s.keepFinished(e)
+		c.logStoreError(b.FinishReroute(e.Reroute.Listener))
+		s.addFinishedReroute(e)
 	}
 }
 
-// keepFinished keeps a finished reroute for the status, and forgets those of removed listeners. It makes a new map, because earlier snapshots share the old one.
-func (s *snapshot) keepFinished(e evict.Status) {
+// addFinishedReroute saves a finished reroute for the status, and drops the entries of removed listeners. It makes a new map, because
+// earlier snapshots share the old one.
+func (s *snapshot) addFinishedReroute(e evict.Status) {
 	finished := make(map[string]evict.Status)
 	for _, l := range s.view.Listeners {
-		if earlier, found := s.finished[l.Name]; found {
+		if earlier, found := s.finishedReroutes[l.Name]; found {
 			finished[l.Name] = earlier
 		}
 	}
 	finished[e.Reroute.Listener] = e
-	s.finished = finished
+	s.finishedReroutes = finished
 }
 
-// complain logs an error of the store, unless it is the same as the previous one.
-func (c *Coordinator) complain(err error) {
-	if err != nil && err.Error() != c.complaint {
-		c.complaint = err.Error()
+// logStoreError logs an error, unless it is the same as the previous one.
+func (c *Coordinator) logStoreError(err error) {
+	if err != nil && err.Error() != c.lastStoreError {
+		c.lastStoreError = err.Error()
 		c.o.Log.Error("cannot store the state of maintenance commands", "error", err)
 	}
 }

@@ -34,7 +34,7 @@ func TestMembersThatDoNotFollowAreNamedByTheirRolesEvenDaysLater(t *testing.T) {
 	add("dead agent", Member{Dead: true}, roleValue{Forget: true})
 	add("dead agent with hooks", Member{Dead: true}, roleValue{Edge: true, Shares: true, Forget: true, NoDevices: true})
 	add("old agent", Member{}, roleValue{})
-	c.publish(&snapshot{view: intent.View{Member: true}}, now)
+	c.publishMemberRecords(&snapshot{view: intent.View{Member: true}}, now)
 
 	want := Laggards{TooOld: []string{"old edge"}, TooOldAgents: []string{"old agent"}, Unreachable: []string{"dead edge"}}
 	if got := c.roster.laggards(now); !reflect.DeepEqual(got, want) {

@@ -40,12 +40,12 @@ type Device struct {
 type findRequest struct {
 	ID        uint64 `json:"id"`
 	ClientID  []byte `json:"client_id"` // A JSON string would change an id that is not UTF-8.
-	Protected bool   `json:"protected"` // The sender protects its reads.
+	Protected bool   `json:"protected"` // The sender has admin.protect_reads.
 }
 
 // serveFind responds to the request of another edge. It trusts what that edge says about itself, because the sender has the gossip key.
-func (x *Exchange) serveFind(r *findRequest) *forecastResponse {
-	response := &forecastResponse{ID: r.ID}
+func (x *Exchange) serveFind(r *findRequest) *exchangeResponse {
+	response := &exchangeResponse{ID: r.ID}
 	switch protects, known := x.devices.ProtectsReads(); {
 	case !x.devices.Encrypted():
 		response.State = Unencrypted
@@ -53,33 +53,33 @@ func (x *Exchange) serveFind(r *findRequest) *forecastResponse {
 		response.State = Upgrading
 	case protects && !r.Protected:
 		response.State = Protected
-	case len(r.ClientID) == 0: // An empty filter would match all clients. Only a later version could mean something by it.
+	case len(r.ClientID) == 0: // An empty id would match all clients. Only a newer version would send it, so this edge is too old.
 		response.State = TooOld
 	default:
-		response.Device, response.State = x.findHere(string(r.ClientID))
+		response.Device, response.State = x.findLocally(string(r.ClientID))
 	}
 	return response
 }
 
-// findHere returns the part of this edge.
-func (x *Exchange) findHere(clientID string) (*Device, ReportState) {
-	state := x.own.countable()
+// findLocally searches this edge. The state is [Upgrading] if another process may have some of the edge's connections.
+func (x *Exchange) findLocally(clientID string) (*Device, ReportState) {
+	state := x.coordinator.completeness()
 	return new(x.devices.Find(clientID).bounded()), state
 }
 
 // bounded drops the connections and the oldest events that exceed the limits of one edge.
 func (d Device) bounded() Device {
-	d.Connections = fitting(d.Connections, MaxDeviceConnections, maxConnectionBytes)
+	d.Connections = truncate(d.Connections, MaxDeviceConnections, maxConnectionBytes)
 	events := d.History.Events
-	d.History.Events = fitting(events, maxEvents, maxEventBytes)
+	d.History.Events = truncate(events, maxEvents, maxEventBytes)
 	if dropped := events[len(d.History.Events):]; len(dropped) > 0 && dropped[0].Time.After(d.History.Since) {
 		d.History.Since = dropped[0].Time
 	}
 	return d
 }
 
-// fitting returns the longest beginning of a list that has at most maxItems, and whose JSON has at most maxBytes.
-func fitting[T any](list []T, maxItems, maxBytes int) []T {
+// truncate returns the longest prefix of a list that has at most maxItems, and whose JSON has at most maxBytes.
+func truncate[T any](list []T, maxItems, maxBytes int) []T {
 	size := 0
 	for i, item := range list {
 		data, err := json.Marshal(item)

@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/device"
 )
 
-// A search for a device has these further states. A [Fitness] can have the first too.
+// The states of an edge in a device search, besides those in progress.go. Unreachable also occurs in a [Fitness].
 const (
 	Unreachable ReportState = "unreachable" // Gossip has declared the edge dead, but it may still have clients.
 	Unencrypted ReportState = "unencrypted" // Gossip has no key.
@@ -31,7 +31,7 @@ type SearchedEdge struct {
 	Edge   string      `json:"edge"`
 	Self   bool        `json:"self"` // It has asked the others.
 	State  ReportState `json:"state"`
-	Reason string      `json:"reason,omitempty"` // Why the state is not [Complete], for people.
+	Reason string      `json:"reason,omitempty"` // Why the state is not [Complete], in human-readable form.
 	Since  time.Time   `json:"since,omitzero"`   // How far back its history is complete. It is zero if the edge gave no data.
 }
 
@@ -90,7 +90,7 @@ func whyIncomplete(state ReportState) string {
 	case Upgrading:
 		return "it is starting or being upgraded, so another process may have the device; try again later"
 	case Silent:
-		return fmt.Sprintf("it did not respond within %s; try again, or search on that edge", countTimeout)
+		return fmt.Sprintf("it did not respond within %s; try again, or search on that edge", responseTimeout)
 	case Unreachable:
 		return "it is unreachable through gossip; if it still runs, search on that edge"
 	case TooOld:

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// countTimeout is how long the other edges may take to respond to a request. It is shorter than the time limit of the commands.
-const countTimeout = 3 * time.Second
+// responseTimeout is how long the other edges may take to respond to a request. It is shorter than the time limit of the commands.
+const responseTimeout = 3 * time.Second
 
-// Exchange asks all edges a question, and combines their responses with this edge's own part. It also responds when another edge asks.
+// Exchange asks all edges a question, and combines their responses with this edge's own result. It also responds when another edge asks.
 // There are four questions:
 //
 //   - What would a drain do to the clients? [Exchange.Forecast] asks that for `mqedge drain --dry-run`.
@@ -22,57 +22,57 @@ const countTimeout = 3 * time.Second
 // An Exchange changes nothing on this edge, and waits for the other edges without the lock of the [Coordinator]. So an edge that does not
 // respond delays the command that asks, but no eviction. An Exchange is safe for concurrent use.
 type Exchange struct {
-	own       ownEdge
-	roster    roster
-	devices   Devices
-	addChecks func([]EndpointFitness) (checked []EndpointFitness, known bool) // See [Options].
-	searches  chan struct{}                                                   // A semaphore; see maxSearches.
+	coordinator coordinatorReader
+	roster      roster
+	devices     Devices
+	addChecks   func([]EndpointFitness) (checked []EndpointFitness, known bool) // See [Options].
+	searches    chan struct{}                                                   // A semaphore; see maxSearches.
 
-	mu      sync.Mutex                         // It guards waiting, and is never held during a call of own.
-	waiting map[uint64]chan<- forecastResponse // The commands that wait for other edges, by the ID of their request.
+	mu      sync.Mutex                         // It guards waiting, and is never held during a call to the coordinator.
+	waiting map[uint64]chan<- exchangeResponse // The commands that wait for other edges, by the ID of their request.
 }
 
-func newExchange(own ownEdge, r roster, o Options) *Exchange {
+func newExchange(coordinator coordinatorReader, r roster, o Options) *Exchange {
 	return &Exchange{
-		own:       own,
-		roster:    r,
-		devices:   o.Devices,
-		addChecks: o.AddChecks,
-		searches:  make(chan struct{}, maxSearches),
-		waiting:   make(map[uint64]chan<- forecastResponse),
+		coordinator: coordinator,
+		roster:      r,
+		devices:     o.Devices,
+		addChecks:   o.AddChecks,
+		searches:    make(chan struct{}, maxSearches),
+		waiting:     make(map[uint64]chan<- exchangeResponse),
 	}
 }
 
 // askAll sends a request to each of the members, and returns their responses in the same order. A member may be listed several times. The
 // state of a response is [Silent] if its member has not responded in time.
-func (x *Exchange) askAll(ctx context.Context, members []string, request func(i int, id uint64) message) []forecastResponse {
-	open := make(map[uint64]int) // The indexes of the requests without a response, by their ID.
-	responses := make(chan forecastResponse, len(members))
+func (x *Exchange) askAll(ctx context.Context, members []string, request func(i int, id uint64) message) []exchangeResponse {
+	pending := make(map[uint64]int) // The indexes of the requests without a response, by their ID.
+	responses := make(chan exchangeResponse, len(members))
 	x.mu.Lock()
 	for i := range members {
 		id := rand.Uint64()
-		open[id] = i
+		pending[id] = i
 		x.waiting[id] = responses
 	}
 	x.mu.Unlock()
 	defer func() {
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		maps.DeleteFunc(x.waiting, func(_ uint64, to chan<- forecastResponse) bool { return to == responses })
+		maps.DeleteFunc(x.waiting, func(_ uint64, to chan<- exchangeResponse) bool { return to == responses })
 	}()
-	all := make([]forecastResponse, len(members))
-	for id, i := range open {
+	all := make([]exchangeResponse, len(members))
+	for id, i := range pending {
 		all[i].State = Silent
 		x.roster.send(members[i], request(i, id))
 	}
-	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	for len(open) > 0 {
+	for len(pending) > 0 {
 		select {
 		case r := <-responses:
-			if i, found := open[r.ID]; found {
+			if i, found := pending[r.ID]; found {
 				all[i] = r
-				delete(open, r.ID)
+				delete(pending, r.ID)
 			}
 		case <-ctx.Done():
 			return all
@@ -81,8 +81,8 @@ func (x *Exchange) askAll(ctx context.Context, members []string, request func(i 
 	return all
 }
 
-// takeResponse passes the response of another edge to the command that waits for it.
-func (x *Exchange) takeResponse(r forecastResponse) {
+// deliverResponse passes the response of another edge to the command that waits for it.
+func (x *Exchange) deliverResponse(r exchangeResponse) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	select {

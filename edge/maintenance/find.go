@@ -14,22 +14,22 @@ const maxSearches = 4
 // FindOptions describe the admin server that was asked for a device.
 type FindOptions struct {
 	Host      string // It names this edge if there is no gossip.
-	Protected bool   // The server protects its reads.
+	Protected bool   // The server has admin.protect_reads. Otherwise edges that have it refuse the search.
 }
 
-// FindDevice returns what all edges know about a client id, which must not be empty. It waits for the other edges, but not for long. It
-// changes nothing, so it also asks the edges that do not share commands.
+// FindDevice returns what all edges know about a client id, which must not be empty. It waits for its turn (maxSearches), and then up to
+// responseTimeout for the edges. It changes nothing, so it also asks the edges that do not share commands.
 func (x *Exchange) FindDevice(ctx context.Context, clientID string, o FindOptions) DeviceSearch {
 	responses := x.askForDevice(ctx, clientID, o.Protected)
 
 	// The roles are read again, because a new member may have turned out to be an agent or too old in the meantime.
 	edges, presumedAgents := x.roster.deviceEdges(time.Now())
-	view := x.own.lastStep().view
+	view := x.coordinator.latestSnapshot().view
 	self := cmp.Or(x.roster.ownHost(), o.Host)
 	s := NewDeviceSearch()
 	s.Alone, s.PresumedAgents = !view.Member, presumedAgents
 	if isAgent := view.Member && view.NoDevices; !isAgent {
-		found, state := x.findHere(clientID)
+		found, state := x.findLocally(clientID)
 		s.Add(SearchedEdge{Edge: self, Self: true, State: state}, found)
 	}
 	for _, p := range edges {
@@ -49,7 +49,7 @@ func (x *Exchange) OtherEdges(now time.Time) int {
 }
 
 // askForDevice returns the responses of the edges that can be asked, by their names as members.
-func (x *Exchange) askForDevice(ctx context.Context, clientID string, protected bool) map[string]forecastResponse {
+func (x *Exchange) askForDevice(ctx context.Context, clientID string, protected bool) map[string]exchangeResponse {
 	select {
 	case x.searches <- struct{}{}:
 		defer func() { <-x.searches }()
@@ -66,7 +66,7 @@ func (x *Exchange) askForDevice(ctx context.Context, clientID string, protected 
 	request := func(_ int, id uint64) message {
 		return message{Find: &findRequest{ID: id, ClientID: []byte(clientID), Protected: protected}}
 	}
-	responses := make(map[string]forecastResponse)
+	responses := make(map[string]exchangeResponse)
 	for i, r := range x.askAll(ctx, members, request) {
 		responses[members[i]] = r
 	}
@@ -78,7 +78,7 @@ func (x *Exchange) whyNotAsk(p peer) ReportState {
 	switch {
 	case p.Dead:
 		return Unreachable
-	case !x.devices.Encrypted(): // The client id in the request is client data too.
+	case !x.devices.Encrypted(): // Gossip is unencrypted, and even the request contains client data: the id.
 		return Unencrypted
 	case !p.knowsFind && p.role != undecided:
 		return TooOld
@@ -93,7 +93,7 @@ func (r roster) deviceEdges(now time.Time) (edges []peer, presumedAgents []strin
 		case p.Forgotten: // The operator has said that it is gone for good.
 		case p.role == presumedAgent:
 			presumedAgents = append(presumedAgents, p.Host)
-		case !p.noDevices:
+		case !p.hooksOnly:
 			edges = append(edges, p)
 		}
 	}

@@ -14,19 +14,20 @@ import (
 // Independent is the state of an edge that a drain on this edge would not reach, because one of the two does not share drains.
 const Independent ReportState = "independent"
 
-// UnknownEdges stands for the other edges in a report of an edge that has failed to join them.
+// UnknownEdges replaces the other edges' names in results if this edge has failed to join gossip, and so knows none. It is the
+// configuration key that lists them.
 const UnknownEdges = "gossip.join"
 
-// Fitness is what the checks of all edges say about a target and about the other endpoints. It has only facts: commands decide from them
-// whether to drain or enable, and no edge acts on them.
+// Fitness is what the health checks of all edges say about a drain's target and about the other endpoints. Commands such as
+// `mqedge rolling-restart` decide from it whether to drain or enable the target. No edge acts on it.
 type Fitness struct {
 	Node string `json:"node,omitempty"` // The full name, if the target is a node.
 	// Edges has this edge first, and then the others that a drain of the target concerns.
 	Edges []EdgeFitness `json:"edges"`
-	Alone bool          `json:"alone"` // As in [Progress].
+	Alone bool          `json:"alone"` // This process is not a member of gossip.
 }
 
-// EdgeFitness is the part of one edge. It has endpoints only if its state is [Complete].
+// EdgeFitness is what one edge contributes to a [Fitness]. It has endpoints only if its state is [Complete].
 type EdgeFitness struct {
 	Edge      string            `json:"edge"` // Its host. It is empty without gossip.
 	State     ReportState       `json:"state"`
@@ -37,106 +38,109 @@ type EdgeFitness struct {
 type EndpointFitness struct {
 	Endpoint
 	Targeted bool `json:"targeted,omitempty"` // It belongs to the target of the request.
-	Doubtful bool `json:"doubtful,omitempty"` // As in [Change].
+	Doubtful bool `json:"doubtful,omitempty"` // It is not targeted, but may lead to the same node.
 	Devices  bool `json:"devices,omitempty"`  // Its upstream may have MQTT clients.
 	Backup   bool `json:"backup,omitempty"`
-	Drained  bool `json:"drained,omitempty"` // By a command.
+	Drained  bool `json:"drained,omitempty"` // A command has drained it.
 	Gone     bool `json:"gone,omitempty"`    // It has left its upstream, and only its drain remembers it.
 	Down     bool `json:"down,omitempty"`
-	// Unobserved is set unless the edge keeps a connection to it or to its node, and so would notice at once that it has stopped.
+	// Unobserved is set if the edge keeps no connection open to the endpoint or its node, and so would not notice a stop at once.
 	Unobserved bool `json:"unobserved,omitempty"`
 	Probed     bool `json:"probed,omitempty"` // It has an active check.
 	// PassedAgo is the time since the latest probe began. It is 0 unless that probe has passed.
 	PassedAgo float64 `json:"passed_ago_seconds,omitempty"`
-	// Fault says what is wrong with it or with the hooks of its node, or is empty. A drain by a command is no fault.
+	// Fault says what is wrong with the endpoint or with the hooks of its node, or is empty. A drain by a command is no fault.
 	Fault string `json:"fault,omitempty"`
 	// Delivery is nil unless a delivery check covers its node.
 	Delivery *delivery.NodeState `json:"delivery,omitempty"`
 }
 
-// Fitness asks all edges about their endpoints, and changes nothing. It waits for them, but not for long. Unlike a forecast, it visits no
-// connections, so it can be called twice a second.
+// Fitness asks all edges about their endpoints, and changes nothing. It waits up to responseTimeout. It does not iterate over connections,
+// so it can be called twice a second. With local, only this edge is asked.
 func (x *Exchange) Fitness(ctx context.Context, t intent.Target, local bool, now time.Time) (Fitness, error) {
-	here := x.own.desired(now)
-	t, err := here.state.Find(t)
+	desired := x.coordinator.desired(now)
+	t, err := desired.state.Find(t)
 	if err != nil {
 		return Fitness{}, err
 	}
 	own := x.ownFitness(t, now)
 	own.Edge = x.roster.ownHost()
-	f := Fitness{Node: t.Node, Edges: []EdgeFitness{own}, Alone: !here.view.Member}
+	f := Fitness{Node: t.Node, Edges: []EdgeFitness{own}, Alone: !desired.view.Member}
 	if local || own.State != Complete {
 		return f, nil
 	}
 	servesDevices := slices.ContainsFunc(own.Endpoints, func(e EndpointFitness) bool { return e.Targeted && e.Devices })
-	others := slicesx.Filter(x.roster.peers(now), func(p peer) bool { return p.hasSay(&here.view, servesDevices) })
-	f.Edges = append(f.Edges, x.askFitness(ctx, t, others, here.view.Shared)...)
+	others := slicesx.Filter(x.roster.peers(now), func(p peer) bool { return p.checksMatter(&desired.view, servesDevices) })
+	f.Edges = append(f.Edges, x.askFitness(ctx, t, others, desired.view.Shared)...)
 	return f, nil
 }
 
-// hasSay reports whether the checks of a member count for a target. Those of an agent count only for hook servers. As in [missedEdges], an
-// edge with devices does not miss the agents that its commands do not reach.
-func (p peer) hasSay(own *intent.View, targetServesDevices bool) bool {
+// checksMatter reports whether a member's health checks count for a target. own describes this process.
+func (p peer) checksMatter(own *intent.View, targetServesDevices bool) bool {
 	switch {
 	case p.Forgotten, p.role == presumedAgent:
 		return false
-	case !p.noDevices, own.NoDevices:
+	case !p.hooksOnly: // The member may have MQTT clients.
+		return true
+	case own.NoDevices: // Both only balance hook calls.
 		return true
 	}
-	return !targetServesDevices && own.Shared && p.followsCommands()
+	// This edge has MQTT clients, but the member only balances hook calls. Its checks count only for a hook server, and only if this edge's
+	// commands reach it.
+	return !targetServesDevices && own.Shared && p.obeysCommands()
 }
 
-// askFitness returns a part for each of the peers, also for those that cannot be asked or do not respond.
+// askFitness returns one result per peer, even if the peer cannot be asked or does not respond.
 func (x *Exchange) askFitness(ctx context.Context, t intent.Target, peers []peer, sharesDrains bool) []EdgeFitness {
-	parts := make([]EdgeFitness, len(peers))
+	results := make([]EdgeFitness, len(peers))
 	var members []string
 	var asked []*EdgeFitness
 	self := x.roster.ownHost()
 	for i, p := range peers {
-		parts[i].Edge = distinctName(p, self, peers)
+		results[i].Edge = distinctName(p, self, peers)
 		switch {
 		case p.Dead:
-			parts[i].State = Unreachable
+			results[i].State = Unreachable
 		case p.role == undecided: // It may yet turn out to be an agent.
-			parts[i].State = Silent
+			results[i].State = Silent
 		case !sharesDrains, p.role == independent:
-			parts[i].State = Independent
+			results[i].State = Independent
 		case !p.knowsFitness:
-			parts[i].State = TooOld
+			results[i].State = TooOld
 		default:
-			members, asked = append(members, p.Name), append(asked, &parts[i])
+			members, asked = append(members, p.Name), append(asked, &results[i])
 		}
 	}
-	request := func(_ int, id uint64) message { return message{Fitness: &forecastRequest{id, t}} }
+	request := func(_ int, id uint64) message { return message{Fitness: &targetRequest{ID: id, Target: t}} }
 	for i, r := range x.askAll(ctx, members, request) {
 		asked[i].State, asked[i].Endpoints = cmp.Or(r.State, Silent), r.Fitness
 	}
-	return parts
+	return results
 }
 
-func (x *Exchange) serveFitness(r *forecastRequest, now time.Time) *forecastResponse {
+func (x *Exchange) serveFitness(r *targetRequest, now time.Time) *exchangeResponse {
 	own := x.ownFitness(r.Target, now)
-	return &forecastResponse{ID: r.ID, EdgeForecast: EdgeForecast{State: own.State}, Fitness: own.Endpoints}
+	return &exchangeResponse{ID: r.ID, EdgeForecast: EdgeForecast{State: own.State}, Fitness: own.Endpoints}
 }
 
-// ownFitness returns the part of this edge.
 func (x *Exchange) ownFitness(t intent.Target, now time.Time) EdgeFitness {
-	here := x.own.desired(now)
-	if !here.inCharge {
+	desired := x.coordinator.desired(now)
+	if !desired.active {
 		return EdgeFitness{State: Upgrading}
 	}
-	state := here.state
-	means := state.Drains.Means(t)
+	state := desired.state
+	inTarget := state.Drains.Means(t) // A predicate for the target's endpoints.
 	doubtful := endpointsOf(state.Doubtful(t))
 	var endpoints []EndpointFitness
 	for _, e := range state.Endpoints {
-		one := Endpoint{e.Upstream, e.Address, e.Name, e.Node}
+		endpoint := Endpoint{Upstream: e.Upstream, Endpoint: e.Address, Name: e.Name, Node: e.Node}
 		endpoints = append(endpoints, EndpointFitness{
-			Endpoint: one, Targeted: means(e.Subject()), Doubtful: slices.Contains(doubtful, one), Drained: e.Drain != nil, Gone: e.Gone,
+			Endpoint: endpoint, Targeted: inTarget(e.Subject()), Doubtful: slices.Contains(doubtful, endpoint),
+			Drained: e.Drain != nil, Gone: e.Gone,
 		})
 	}
-	endpoints, known := x.addChecks(endpoints)
-	if !known {
+	endpoints, hasStarted := x.addChecks(endpoints)
+	if !hasStarted { // Upgrading also stands for a process that is still starting.
 		return EdgeFitness{State: Upgrading}
 	}
 	return EdgeFitness{State: Complete, Endpoints: endpoints}

@@ -19,14 +19,14 @@ func TestTheChecksOfAnAgentCountOnlyForHookServers(t *testing.T) {
 		"an independent edge":        {edge, peer{role: independent}, true, true},
 		"a forgotten edge":           {edge, peer{Member: Member{Dead: true, Forgotten: true}}, false, false},
 		"an old agent":               {edge, peer{role: presumedAgent}, false, false},
-		"an agent with hooks":        {edge, peer{noDevices: true}, false, true},
-		"a dead agent":               {edge, peer{Member: dead, noDevices: true}, false, false},
-		"a dead agent, for an agent": {agent, peer{Member: dead, noDevices: true}, true, true},
+		"an agent with hooks":        {edge, peer{hooksOnly: true}, false, true},
+		"a dead agent":               {edge, peer{Member: dead, hooksOnly: true}, false, false},
+		"a dead agent, for an agent": {agent, peer{Member: dead, hooksOnly: true}, true, true},
 	} {
-		if got := test.other.hasSay(&test.asking, true); got != test.forNode {
+		if got := test.other.checksMatter(&test.asking, true); got != test.forNode {
 			t.Errorf("%s counts for a node: %t, want %t", name, got, test.forNode)
 		}
-		if got := test.other.hasSay(&test.asking, false); got != test.forHookServer {
+		if got := test.other.checksMatter(&test.asking, false); got != test.forHookServer {
 			t.Errorf("%s counts for a hook server: %t, want %t", name, got, test.forHookServer)
 		}
 	}

@@ -14,38 +14,38 @@ import (
 type Forecast struct {
 	Change
 	Clients
-	// Gains lacks the clients of GainsUnknown, which are the hosts of edges whose version does not report them.
-	Gains        Gains    `json:"gains"`
+	Gains Gains `json:"gains"`
+	// GainsUnknown are the hosts of edges that are too old to report gains. Their clients are missing from Gains.
 	GainsUnknown []string `json:"gains_unknown,omitempty"`
 	// Edges has this edge first, and then the others that the drain concerns.
-	Edges []EdgeForecast `json:"edges"`
-	// These are as in [Progress].
-	Alone          bool     `json:"alone"`
-	Uncounted      []string `json:"uncounted"`
-	PresumedAgents []string `json:"presumed_agents,omitempty"`
+	Edges          []EdgeForecast `json:"edges"`
+	Alone          bool           `json:"alone"`                     // This process is not a member of gossip.
+	Uncounted      []string       `json:"uncounted"`                 // The hosts of edges that the drain would not reach.
+	PresumedAgents []string       `json:"presumed_agents,omitempty"` // The hosts of members too old to say whether they are edges.
 }
 
-// EdgeForecast is the part of one edge. Its numbers are complete only if its state is [Complete].
+// EdgeForecast is what one edge contributes to a [Forecast]. Its numbers are complete only if its state is [Complete].
 type EdgeForecast struct {
 	Edge  string      `json:"edge"` // Its host. It is empty without gossip.
 	State ReportState `json:"state"`
 	Clients
 	Gains *Gains `json:"gains,omitempty"` // Nil if the edge has not reported them.
-	// Doubtful is as in [Change]. Older versions do not report it.
+	// Doubtful are other endpoints that may lead to the drained node. Older versions do not report them.
 	Doubtful []Endpoint `json:"doubtful,omitempty"`
 }
 
-// Gains counts the reconnecting clients that each key of live_move would let move live. A client is counted once, for the first key that suffices.
+// Gains counts the clients that would have to reconnect now, but could move live with another setting. The first three fields are named
+// after settings under live_move. A client is counted for the first of them that suffices.
 type Gains struct {
 	Grace         int `json:"grace"`
 	Translate     int `json:"translate"`
 	SessionExpiry int `json:"session_expiry"` // Together with translate.
-	// AfterReconnect counts the clients that connected before their key was set. Older versions do not report it.
+	// AfterReconnect counts the clients that connected before the setting that they need was turned on. Older versions do not report it.
 	AfterReconnect int `json:"after_reconnect"`
 
-	// Terminate counts the WebSocket clients that websocket.terminate would let move live. Some of them may be counted in Grace as well, because
-	// either key suffices. TerminateAndTranslate counts those that also need translate, and session_expiry if their sessions are persistent.
-	// Older versions report neither.
+	// Terminate counts the WebSocket clients that websocket.terminate would let move live. Some may be counted in Grace as well,
+	// because either setting suffices. TerminateAndTranslate counts those that also need translate, and session_expiry if their sessions
+	// are persistent. Older versions report neither.
 	Terminate             int `json:"terminate"`
 	TerminateAndTranslate int `json:"terminate_and_translate"`
 }
@@ -60,8 +60,8 @@ func (g Gains) plus(other Gains) Gains {
 	return g
 }
 
-// count adds a client that has to reconnect from an endpoint.
-func (g *Gains) count(p served.Prospect, from origin) {
+// addClient counts a client that has to reconnect. p says which setting would help it.
+func (g *Gains) addClient(p served.Prospect, from moveLimits) {
 	switch p.Remedy {
 	case served.Grace:
 		g.Grace++
@@ -72,10 +72,13 @@ func (g *Gains) count(p served.Prospect, from origin) {
 	case served.Reconnect:
 		g.AfterReconnect++
 	}
+	// p.Termination is the effect of websocket.terminate. It may leave the client with a transient session (expiry 0), which survives a live
+	// move unless the old node ends it at the takeover.
+	transientButSafe := p.Termination == served.TerminationMakesTransient && !from.endsSessions
 	switch {
-	case p.Termination == served.TerminationSuffices, p.Termination == served.TerminationMakesTransient && !from.endsSessions:
+	case p.Termination == served.TerminationSuffices, transientButSafe:
 		g.Terminate++
-	case p.Termination == served.TerminationNeedsKeys:
+	case p.Termination == served.TerminationNeedsKeys: // Configuration keys under live_move.
 		g.TerminateAndTranslate++
 	}
 }
@@ -84,11 +87,11 @@ func (g *Gains) count(p served.Prospect, from origin) {
 type Clients struct {
 	Live      int `json:"live"`
 	Reconnect int `json:"reconnect"`
-	// Reasons divides Reconnect. The clients with the reason [served.NotEnabled] are those that `move: live` would keep connected.
+	// Reasons breaks Reconnect down. The clients with the reason [served.NotEnabled] are those that `move: live` would keep connected.
 	Reasons map[string]int `json:"reasons,omitempty"`
 }
 
-// add counts clients that have an obstacle, or none if it is empty.
+// add counts n clients. obstacle is why they cannot move live, or "" if they can.
 func (c *Clients) add(obstacle string, n int) {
 	if obstacle == "" {
 		c.Live += n
@@ -108,14 +111,15 @@ func (c *Clients) addAll(live int, byObstacle map[string]int) {
 	}
 }
 
-// forecastRequest asks an edge to count the clients of a target, or for its part of a [Fitness].
-type forecastRequest struct {
+// targetRequest asks an edge for its [EdgeForecast] or its [EdgeFitness].
+type targetRequest struct {
 	ID     uint64        `json:"id"`
 	Target intent.Target `json:"target"`
 }
 
-type forecastResponse struct {
-	ID uint64 `json:"id"` // That of the request.
+// exchangeResponse is the response to any question of an [Exchange]. Only a forecast sets more of EdgeForecast than State.
+type exchangeResponse struct {
+	ID uint64 `json:"id"` // Copied from the request.
 	EdgeForecast
 	Matching int     `json:"matching,omitempty"` // For a [kickRequest].
 	Device   *Device `json:"device,omitempty"`   // For a [findRequest].
@@ -123,20 +127,24 @@ type forecastResponse struct {
 	Fitness []EndpointFitness `json:"fitness,omitempty"`
 }
 
-// Forecast returns what [Coordinator.Drain] would do to the clients, and changes nothing. It waits for the other edges, but not for long.
+// Forecast returns what [Coordinator.Drain] would do to the clients, and changes nothing. It waits up to responseTimeout for the
+// other edges. With local, the forecast covers only this edge.
 func (x *Exchange) Forecast(ctx context.Context, t intent.Target, local bool, now time.Time) (Forecast, error) {
-	here := x.own.desired(now)
-	t, change, err := find(here.state, t)
+	desired := x.coordinator.desired(now)
+	t, change, err := resolveTarget(desired.state, t)
 	if err != nil {
 		return Forecast{}, err
 	}
-	change.On = scope(&here.view, local)
-	a := x.roster.audienceOf(&here.view, local, now)
-	f := Forecast{Change: change, Edges: []EdgeForecast{x.countClients(t, now)}, Alone: !here.view.Member, Uncounted: a.uncounted, PresumedAgents: a.presumedAgents}
+	change.On = describeScope(&desired.view, local)
+	a := x.roster.audienceOf(&desired.view, local, now)
+	f := Forecast{
+		Change: change, Edges: []EdgeForecast{x.countClients(t, now)},
+		Alone: !desired.view.Member, Uncounted: a.uncounted, PresumedAgents: a.presumedAgents,
+	}
 	f.Edges[0].Edge = a.self
 	var asked []peer
 	for _, p := range a.edges {
-		if p.role == released {
+		if p.role == legacy {
 			f.Edges = append(f.Edges, EdgeForecast{Edge: p.Host, State: TooOld})
 		} else {
 			asked = append(asked, p)
@@ -154,25 +162,25 @@ func (x *Exchange) Forecast(ctx context.Context, t intent.Target, local bool, no
 	return f, nil
 }
 
-// askForecasts returns a part for each of the peers, also for those that do not respond.
+// askForecasts returns one forecast per peer, even if the peer does not respond. An older peer may need several requests; see targetsFor.
 func (x *Exchange) askForecasts(ctx context.Context, t intent.Target, peers []peer) []EdgeForecast {
 	var members []string
 	var targets []intent.Target
-	var owners []int // The index of each request's peer.
-	parts := make([]EdgeForecast, len(peers))
+	var peerIndexes []int // The index of each request's peer.
+	forecasts := make([]EdgeForecast, len(peers))
 	for i, p := range peers {
-		parts[i] = EdgeForecast{Edge: p.Host, State: Complete}
-		for _, target := range targetsFor(p, &x.own.lastStep().state, t) {
+		forecasts[i] = EdgeForecast{Edge: p.Host, State: Complete}
+		for _, target := range targetsFor(p, &x.coordinator.latestSnapshot().state, t) {
 			members = append(members, p.Name)
 			targets = append(targets, target)
-			owners = append(owners, i)
+			peerIndexes = append(peerIndexes, i)
 		}
 	}
-	request := func(i int, id uint64) message { return message{Count: &forecastRequest{id, targets[i]}} }
+	request := func(i int, id uint64) message { return message{Count: &targetRequest{ID: id, Target: targets[i]}} }
 	for i, r := range x.askAll(ctx, members, request) {
-		parts[owners[i]].merge(r.EdgeForecast)
+		forecasts[peerIndexes[i]].merge(r.EdgeForecast)
 	}
-	return parts
+	return forecasts
 }
 
 // merge adds the response about one of the targets. The edge is complete only if all its responses are, and silent if one of them is missing.
@@ -191,39 +199,38 @@ func (e *EdgeForecast) merge(r EdgeForecast) {
 	}
 }
 
-// countClients returns the part of this edge.
 func (x *Exchange) countClients(t intent.Target, now time.Time) EdgeForecast {
-	drain := x.own.simulateDrain(t, now)
-	part := EdgeForecast{State: drain.state, Doubtful: drain.doubtful, Gains: new(Gains)}
+	drain := x.coordinator.simulateDrain(t, now)
+	forecast := EdgeForecast{State: drain.state, Doubtful: drain.doubtful, Gains: new(Gains)}
 	for conn := range drain.conns {
 		info := conn.Info()
-		from, concerned := drain.origins[intent.Place{Upstream: info.Upstream, Address: info.Endpoint}]
+		from, concerned := drain.limits[intent.Place{Upstream: info.Upstream, Address: info.Endpoint}]
 		if !concerned || info.State != served.Open {
 			continue
 		}
 		destination, _ := conn.Destination()
 		clientObstacle := evict.Obstacle(conn, &info, destination)
-		prospect := conn.Prospect()
+		prospect := conn.Prospect() // Whether a live move risks the session, and which setting would help.
 		takeoverEndsSession := prospect.Transient && from.endsSessions
 		if clientObstacle == "" && takeoverEndsSession {
 			clientObstacle = served.SessionEnded
 		}
-		part.add(cmp.Or(clientObstacle, from.obstacle), 1)
+		forecast.add(cmp.Or(clientObstacle, from.obstacle), 1)
 
-		// A key of live_move helps a client only if nothing else would keep it from moving once its upstream has `move: live`.
+		// A setting can remove the client's own obstacle, but not a changed route or an obstacle of its endpoint.
 		staysInUpstream := destination == info.Upstream
 		if clientObstacle != "" && staysInUpstream && from.couldMoveLive() {
-			part.Gains.count(prospect, from)
+			forecast.Gains.addClient(prospect, from)
 		}
 	}
-	return part
+	return forecast
 }
 
-// origin is what an endpoint means for the live moves of the clients that leave it.
-type origin struct {
+// moveLimits says what restricts live moves away from an endpoint.
+type moveLimits struct {
 	obstacle     string // What keeps all its clients from moving live, or "".
 	endsSessions bool   // Its node ends a session with expiry 0 at a takeover.
 }
 
 // couldMoveLive reports whether the clients of the endpoint can move live, or could if their upstream had `move: live`.
-func (o origin) couldMoveLive() bool { return o.obstacle == "" || o.obstacle == served.NotEnabled }
+func (o moveLimits) couldMoveLive() bool { return o.obstacle == "" || o.obstacle == served.NotEnabled }

@@ -6,30 +6,35 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
-// Laggards are the hosts of the members that go on reporting a forgotten member.
+// Laggards are the hosts that have not followed `mqedge forget`, which declares a dead gossip member gone for good. They still report that
+// member as dead.
 type Laggards struct {
-	TooOld       []string `json:"too_old"`        // Edges that follow once they are upgraded.
+	TooOld       []string `json:"too_old"`        // Edges that forget the member once they are upgraded.
 	TooOldAgents []string `json:"too_old_agents"` // Likewise for agents.
-	Unreachable  []string `json:"unreachable"`    // Edges that follow once gossip reaches them.
+	Unreachable  []string `json:"unreachable"`    // Edges that forget the member once gossip reaches them.
 }
 
-// Forget runs write, which stores that a member is forgotten, as a command: it is saved at once, and refused during a handover, which would
-// lose it. It concerns all members, whether or not they share drains.
+// Forget calls write, which stores that a member is forgotten, and saves the state file. It fails during an upgrade's handover, which would
+// lose the record. The record concerns all members, whether or not they share drains.
 func (c *Coordinator) Forget(write func() error, now time.Time) (Laggards, Outcome, error) {
-	o, err := c.command(false, now, func(*intent.Book) error { return write() }, nil)
+	const local = false
+	o, err := c.runCommand(local, now, func(*intent.Book) error { return write() }, nil)
 	return c.roster.laggards(now), o, err
 }
 
 func (r roster) laggards(now time.Time) Laggards {
 	l := Laggards{TooOld: []string{}, TooOldAgents: []string{}, Unreachable: []string{}}
 	members := r.gossip.Members()
-	for _, m := range members[min(1, len(members)):] {
+	others := members[min(1, len(members)):] // The first member is this process.
+	for _, m := range others {
 		stated, _ := r.statedRole(m, now)
+		supportsForget := stated.Forget
 		p, mayBeEdge := r.peerOf(m, now)
+		mayHaveMQTTClients := mayBeEdge && !p.hooksOnly
 		switch {
-		case mayBeEdge && !p.noDevices && p.isUnreachableEdge():
+		case mayHaveMQTTClients && p.isUnreachableEdge():
 			l.Unreachable = append(l.Unreachable, m.Host)
-		case m.Dead || stated.Forget || p.role == undecided:
+		case m.Dead || supportsForget || p.role == undecided: // Not known to lag.
 		case mayBeEdge && p.role != presumedAgent:
 			l.TooOld = append(l.TooOld, m.Host)
 		default:

@@ -9,44 +9,52 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// handoverError is an upper bound for how much a connection's recorded time of accept shifts when the connection passes to another process.
-const handoverError = 100 * time.Millisecond
+// maxAcceptTimeShift limits how much a connection's recorded accept time shifts when an upgrade passes the connection to another process.
+const maxAcceptTimeShift = 100 * time.Millisecond
 
-// Handover is the progress of the evictions, for the next process. The intents are part of the snapshot of the store.
+// Handover is the progress of the evictions, which an upgrade passes to the next process. The commands themselves, such as drains, travel
+// in the snapshot of the record store.
 type Handover struct {
 	Evictions map[string]evict.Progress  `json:"moves,omitempty"`
 	Tracker   evict.SavedTracker         `json:"tracker"`
-	Run       uint32                     `json:"run"`
+	Run       uint32                     `json:"run"`            // A random ID that changes when a restart resets the counts.
 	Live      map[string]evict.LiveStats `json:"live,omitempty"` // By upstream.
-	Ending    map[string]time.Time       `json:"ending_nodes,omitempty"`
+	// Ending has the nodes at which a takeover ends a session with expiry 0, and when each last did so.
+	Ending map[string]time.Time `json:"ending_nodes,omitempty"`
 }
 
-// HandOver returns the state for the next process, and the intents in the form for released versions. From then on commands fail and evictions pause, until
-// [Coordinator.Resume] is called.
+// HandOver returns the state for the next process, and the commands in force in the format that older versions read. From then on commands
+// fail and evictions pause, until [Coordinator.Resume] is called.
 func (c *Coordinator) HandOver(now time.Time) (Handover, intent.Handover) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.frozen = true
+	c.handedOver = true
 	c.step(now)
-	return Handover{c.reconciler.Save(), c.tracker.Save(), c.reporter.run, c.reconciler.LiveTotals(), c.reconciler.EndingNodes()}, c.book(now).Handover()
+	return Handover{
+		Evictions: c.reconciler.Save(), Tracker: c.tracker.Save(), Run: c.reporter.runID,
+		Live: c.reconciler.LiveTotals(), Ending: c.reconciler.EndingNodes(),
+	}, c.intentBook(now).Handover()
 }
 
-// MissingSessions returns the latest clients that have found no session, for the next process. Their connections do not say so, and may
-// have ended since.
-func (c *Coordinator) MissingSessions() []served.Arrival { return c.arrivals.missing() }
+// MissingSessions returns the latest logins (arrivals) that asked to resume a session and got Session Present 0. The next process cannot
+// learn that from the inherited connections: they do not record the flag, and some have ended.
+func (c *Coordinator) MissingSessions() []served.Arrival { return c.arrivals.withMissingSession() }
 
-// RestoreMissingSessions takes the result of [Coordinator.MissingSessions] from the previous process. It may be called again with a later one.
+// RestoreMissingSessions takes the result of [Coordinator.MissingSessions] from the previous process. It may be called again with a newer
+// result.
 func (c *Coordinator) RestoreMissingSessions(missing []served.Arrival, now time.Time) {
 	for _, a := range missing {
 		c.arrivals.add(a)
-		a.At = a.At.Add(-handoverError) // The arrival of an evicted connection must not pass for the return of its client.
-		c.tracker.ArrivedElsewhere(a, now)
+		// A login counts as a reconnect if it is later than the evicted connection's accept time. The handover may have shifted that time,
+		// so backdate the login. Otherwise the evicted connection's own login could count as a reconnect.
+		a.At = a.At.Add(-maxAcceptTimeShift)
+		c.tracker.ArrivedElsewhere(a, now) // That is, in the previous process.
 	}
 }
 
 // EmptySessions returns the sessions that failed live moves have left empty, for the next process.
 func (c *Coordinator) EmptySessions(now time.Time) map[uint64]evict.EmptySession {
-	c.Step(now) // It takes the results of the latest moves.
+	c.Step(now) // This collects the results of the latest moves.
 	return c.tracker.EmptySessions()
 }
 
@@ -60,11 +68,11 @@ func (c *Coordinator) RestoreEmptySessions(sessions map[uint64]evict.EmptySessio
 func (c *Coordinator) MoveResults(now time.Time) evict.Results {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.step(now) // It takes the results of the latest moves.
+	c.step(now) // This collects the results of the latest moves.
 	return c.reconciler.Results()
 }
 
-// RestoreMoveResults takes the result of [Coordinator.MoveResults] from the previous process. It may be called again with a later one.
+// RestoreMoveResults takes the result of [Coordinator.MoveResults] from the previous process. It may be called again with a newer result.
 func (c *Coordinator) RestoreMoveResults(results evict.Results) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,7 +83,7 @@ func (c *Coordinator) RestoreMoveResults(results evict.Results) {
 func (c *Coordinator) Resume() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.frozen = false
+	c.handedOver = false
 	c.Wake()
 }
 
@@ -83,8 +91,8 @@ func (c *Coordinator) Resume() {
 func (c *Coordinator) Restore(h Handover, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.inherited = true
-	c.reporter.run = cmp.Or(h.Run, c.reporter.run)
+	c.startedByUpgrade = true
+	c.reporter.runID = cmp.Or(h.Run, c.reporter.runID)
 	c.reconciler.Restore(h.Evictions)
 	c.reconciler.RestoreLiveTotals(h.Live)
 	c.reconciler.RestoreEndingNodes(h.Ending)

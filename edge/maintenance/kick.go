@@ -13,12 +13,12 @@ import (
 
 // KickOptions say what happens to a group of clients.
 type KickOptions struct {
-	Lasts  time.Duration // How long the group is kept out. With 0 its clients can connect again.
+	Lasts  time.Duration // How long the group is banned. With 0 its clients can reconnect at once.
 	Local  bool          // The kick applies only to this edge.
 	DryRun bool          // The clients are only counted.
 }
 
-// Kicking is what the kick of a group has done, or would do.
+// Kicking is the result of kicking a group, or of a dry run.
 type Kicking struct {
 	Outcome
 	Matching int         `json:"matching"`        // The sum for all edges.
@@ -30,26 +30,26 @@ type Kicking struct {
 	PresumedAgents []string `json:"presumed_agents,omitempty"`
 }
 
-// EdgeKick is the part of one edge. The state [Complete] means that it has counted its clients and, except in a dry run, applied the kick.
-// An edge that is [TooOld] ignores kicks and bans of groups.
+// EdgeKick is the result of a kick on one edge. [Complete] means that the edge has counted its clients and, except in a dry run, applied
+// the kick. An edge that is [TooOld] ignores kicks and bans of groups.
 type EdgeKick struct {
 	Edge     string      `json:"edge"` // Its host. It is empty without gossip.
 	State    ReportState `json:"state"`
 	Matching int         `json:"matching"` // Its connections that matched just before the kick.
 }
 
-// kickRequest asks an edge to count the connections of a group or, if it has the record of a kick, to apply that.
+// kickRequest asks an edge to count the connections that match Filter or, if Record is set, to apply that kick.
 type kickRequest struct {
 	ID     uint64          `json:"id"`
-	Filter string          `json:"filter,omitempty"` // The parameters of the API.
+	Filter string          `json:"filter,omitempty"` // A [group.Filter] as a URL query string.
 	Record *records.Record `json:"record,omitempty"`
 }
 
-// Kick counts the connections of a group on all edges, and then closes them. It waits for the other edges, but not for long: gossip
-// also brings the kick to those that do not respond.
+// Kick counts the connections of a group on all edges, and then closes them. Each of the two rounds waits up to responseTimeout. Gossip
+// also brings the kick to the edges that do not respond.
 func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (Kicking, error) {
 	c.mu.Lock()
-	b := c.book(time.Now())
+	b := c.intentBook(time.Now())
 	err := b.CheckKick(f, o.Lasts)
 	c.mu.Unlock()
 	if err != nil {
@@ -60,7 +60,7 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 		return k, ctx.Err()
 	}
 	var record records.Record
-	k.Outcome, err = c.command(o.Local, time.Now(), func(b *intent.Book) (err error) {
+	k.Outcome, err = c.runCommand(o.Local, time.Now(), func(b *intent.Book) (err error) {
 		record, err = b.Kick(f, o.Lasts, o.Local)
 		return err
 	}, func(s *snapshot) {
@@ -72,7 +72,7 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 		return Kicking{}, err
 	}
 	if k.Ban == nil {
-		k.Unsaved = "" // A restart closes the connections anyway.
+		k.Unsaved = "" // Without a ban there is nothing to lose in a restart, which closes the connections anyway.
 	}
 	request := func(_ int, id uint64) message { return message{Kick: &kickRequest{ID: id, Record: &record}} }
 	for i, r := range c.exchange.askAll(ctx, members, request) {
@@ -83,10 +83,13 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 	return k, nil
 }
 
-// countGroup returns the result of a dry run, and the members that it has asked. Their parts follow that of this edge, in the same order.
+// countGroup counts the matching connections on all edges, and returns the members that it has asked. members[i] belongs to k.Edges[1+i].
 func (x *Exchange) countGroup(ctx context.Context, f group.Filter, b *intent.Book, local bool) (k Kicking, members []string) {
 	a := x.roster.audienceOf(&b.View, local, b.Now)
-	k = Kicking{Outcome: Outcome{On: scope(&b.View, local)}, Edges: []EdgeKick{{Edge: a.self}}, Uncounted: a.uncounted, PresumedAgents: a.presumedAgents}
+	k = Kicking{
+		Outcome: Outcome{On: describeScope(&b.View, local)}, Edges: []EdgeKick{{Edge: a.self}},
+		Uncounted: a.uncounted, PresumedAgents: a.presumedAgents,
+	}
 	k.Edges[0].Matching, k.Edges[0].State = x.countMatching(f)
 	var tooOld []EdgeKick
 	for _, p := range a.edges {
@@ -113,7 +116,7 @@ func (x *Exchange) countGroup(ctx context.Context, f group.Filter, b *intent.Boo
 
 // countMatching counts the connections of a group that are not closing yet.
 func (x *Exchange) countMatching(f group.Filter) (n int, state ReportState) {
-	conns, state := x.own.connections()
+	conns, state := x.coordinator.connections()
 	for conn := range conns {
 		traits := conn.Traits()
 		if f.Matches(&traits) && conn.Info().State != served.Closing {
@@ -123,9 +126,9 @@ func (x *Exchange) countMatching(f group.Filter) (n int, state ReportState) {
 	return n, state
 }
 
-// serveKick responds to the request of another edge. A filter that this version cannot parse comes from a later one, so this edge is too old for it.
-func (c *Coordinator) serveKick(r *kickRequest, now time.Time) *forecastResponse {
-	response := &forecastResponse{ID: r.ID}
+// serveKick responds to the request of another edge. A filter that does not parse comes from a newer version, so this edge is [TooOld].
+func (c *Coordinator) serveKick(r *kickRequest, now time.Time) *exchangeResponse {
+	response := &exchangeResponse{ID: r.ID}
 	if r.Record != nil {
 		response.State = c.applyKick(*r.Record, now)
 		return response
@@ -140,8 +143,8 @@ func (c *Coordinator) serveKick(r *kickRequest, now time.Time) *forecastResponse
 	return response
 }
 
-// applyKick puts the shared kick or ban of another edge in force without waiting for gossip. The state is [TooOld] for any other record, and [Unaware]
-// if the record does not apply here afterwards.
+// applyKick applies another edge's kick or ban without waiting for gossip. It returns [TooOld] for any other record, and [Unaware] if the
+// record does not take effect here.
 func (c *Coordinator) applyKick(r records.Record, now time.Time) ReportState {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -151,10 +154,10 @@ func (c *Coordinator) applyKick(r records.Record, now time.Time) ReportState {
 	}
 	c.o.Store.Merge(r, now)
 	c.step(now)
-	stored, found := c.o.Store.Get(r.Kind, r.Key, false, now)
+	stored, found := c.o.Store.Get(r.Kind, r.Key, sharedRecord, now)
 	inForce := found && stored.Applies(now)
 	if !inForce || !c.latest.Load().view.Shared {
 		return Unaware
 	}
-	return c.countState()
+	return c.completenessLocked()
 }

@@ -42,7 +42,7 @@ func (c *Coordinator) liveMoves(v *intent.View) (all []LiveMoves) {
 	return all
 }
 
-// logLive logs the nodes that end sessions, and the result of each eviction that has ended. c.mu is held.
+// logLive logs the nodes newly found to end sessions with expiry 0 at a takeover, and the result of each ended eviction. c.mu is held.
 func (c *Coordinator) logLive(next *snapshot) {
 	for _, node := range c.reconciler.NewEndingNodes() {
 		c.o.Log.Warn("node ends sessions with expiry 0 at a takeover, as EMQX 6 does; such clients reconnect unless their upstream has live_move.grace: 1s",
@@ -57,7 +57,7 @@ func (c *Coordinator) logLive(next *snapshot) {
 		if !triedLiveMoves {
 			continue
 		}
-		eviction := describe(e)
+		eviction := describeEviction(e)
 		c.o.Log.Info("live move of clients ended", "reason", eviction.Reason, "upstream", eviction.Upstream, "endpoint", balancer.LogName(eviction.Endpoint),
 			"moved_live", results.Moved, "fallbacks", listCounts(results.Fallbacks), "longest_pause", results.PauseMax.Round(time.Millisecond/10).String())
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// changeLog tells the operator what the steps have changed.
+// changeLog tells the operator what has changed in each step, which is one pass of the [Coordinator]'s loop. It wraps optional fields in
+// [balancer.LogName], which omits them if they are empty.
 type changeLog struct{ log *slog.Logger }
 
 // logChanges logs the differences between two steps.
@@ -26,13 +27,13 @@ func (l changeLog) logChanges(before, next *snapshot) {
 		l.logDroppedShares(before.state.DroppedShares, next.state.DroppedShares)
 	}
 	for _, e := range next.evictions {
-		was := before.eviction(e.ID)
-		if e.Forced && was.ID == "" {
+		previous := before.eviction(e.ID)
+		if e.Forced && previous.ID == "" {
 			l.logOfEviction(e).Warn("move of clients forced")
 		}
-		l.logProgress(was, e, next.process.Upgrading)
+		l.logProgress(previous, e, next.process.Upgrading)
 		if !next.process.Upgrading {
-			l.logPause(was, e, next.remedies[e.ID])
+			l.logPause(previous, e, next.remedies[e.ID])
 		}
 	}
 }
@@ -77,8 +78,9 @@ func sameDrain(a, b *intent.Drain) bool {
 	return a.Stamp == b.Stamp
 }
 
-// logDroppedShares logs that the edge follows its file instead of an earlier command. After a rollback the operator intends that. But a rollback
-// looks the same as a restart without a state file while the other edges have another file, and then this line is the only explanation.
+// logDroppedShares logs that the edge uses a route's configured share (percentage) instead of one from `mqedge route`. That command's share
+// ends when a configuration file changes the percentage, and a rollback does not revive it. The operator intends that. But it also happens
+// if an edge restarts without its state file while the other edges have a different configuration, and then only this line explains it.
 func (l changeLog) logDroppedShares(before, next []intent.Route) {
 	for _, route := range next {
 		if !slices.Contains(before, route) {
@@ -120,43 +122,43 @@ func subjectOf(ban group.Filter) string {
 }
 
 // logProgress logs the beginning of a manual rebalance, the connections that a revocation or a kick has closed, and the beginning and the end of a
-// reroute. Was is the eviction at the previous step, and zero for a new one.
-func (l changeLog) logProgress(was, e evict.Status, upgrading bool) {
-	isNew := was.ID == ""
+// reroute. For a new eviction, previous is zero.
+func (l changeLog) logProgress(previous, e evict.Status, upgrading bool) {
+	isNew := previous.ID == ""
 	countInherited := isNew && upgrading // The previous process has logged those connections.
-	closedMore := e.Closed > was.Closed && !countInherited
+	closedMore := e.Closed > previous.Closed && !countInherited
 	switch {
 	case isManualRebalance(e) && isNew:
 		l.log.Info("rebalancing by hand", "upstream", e.Rebalance.Upstream, "over", e.Over.String())
 	case e.Reason == reason.Revoked && closedMore:
-		l.log.Info("connections with revoked certificates closed", "connections", e.Closed-was.Closed)
+		l.log.Info("connections with revoked certificates closed", "connections", e.Closed-previous.Closed)
 	case e.Kick != nil && closedMore:
-		l.logOf(e.Kick.Filter).Info("group of clients disconnected by hand", "connections", e.Closed-was.Closed)
+		l.logOf(e.Kick.Filter).Info("group of clients disconnected by hand", "connections", e.Closed-previous.Closed)
 	case e.Reroute != nil:
-		l.logReroute(was, e)
+		l.logReroute(previous, e)
 	}
 }
 
 // logReroute logs when a reroute first has clients to evict, and when it has evicted them all.
-func (l changeLog) logReroute(was, e evict.Status) {
+func (l changeLog) logReroute(previous, e evict.Status) {
 	clients := e.Closed + e.Queued
 	if clients <= 0 {
 		return
 	}
-	justBegun := was.Closed+was.Queued == 0
+	justBegun := previous.Closed+previous.Queued == 0
 	if justBegun {
 		l.log.Info("shares changed: clients move to another upstream", "listener", e.Reroute.Listener, "clients", clients, "over", e.Over.String())
 	}
-	justFinished := e.Done && !was.Done
+	justFinished := e.Done && !previous.Done
 	if justFinished {
 		l.log.Info("clients moved to another upstream", "listener", e.Reroute.Listener, "clients", e.Closed)
 	}
 }
 
 // logPause logs that an eviction with clients left has paused or continues. It does not log a change from one reason for a pause to another.
-func (l changeLog) logPause(was, e evict.Status, remedy Remedy) {
+func (l changeLog) logPause(previous, e evict.Status, remedy Remedy) {
 	paused := e.Paused != ""
-	wasPaused := was.Paused != ""
+	wasPaused := previous.Paused != ""
 	if e.Queued == 0 || paused == wasPaused {
 		return
 	}
@@ -170,7 +172,7 @@ func (l changeLog) logPause(was, e evict.Status, remedy Remedy) {
 
 // logOfEviction returns a logger whose fields describe an eviction.
 func (l changeLog) logOfEviction(e evict.Status) *slog.Logger {
-	eviction := describe(e)
+	eviction := describeEviction(e)
 	return l.log.With("reason", eviction.Reason, "listener", balancer.LogName(eviction.Listener), "upstream", balancer.LogName(eviction.Upstream),
 		"endpoint", balancer.LogName(eviction.Endpoint), "left", eviction.Left)
 }

@@ -11,38 +11,38 @@ import (
 const (
 	// queryInterval is the minimum time between two queries about one command, and between two requests for arrivals.
 	queryInterval = 400 * time.Millisecond
-	// reportLifetime is how long a report counts after its query was sent.
+	// reportLifetime is how long a report stays valid after its query was sent.
 	reportLifetime = 3 * time.Second
-	// waitMemory is how long a command counts as waiting after its latest query.
-	waitMemory = 10 * time.Second
-	// maxWaits limits the commands about which this edge asks others at one time.
+	// waitIdleTimeout is the time after which a `mqedge drain --wait` that has stopped polling counts as gone.
+	waitIdleTimeout = 10 * time.Second
+	// maxWaits limits the drain commands about which this edge queries others at one time.
 	maxWaits = 256
 )
 
-// message is what edges send each other. One of its fields is set. Later versions may add fields, and others ignore them.
+// message is what edges send each other. One of its fields is set. Newer versions may add fields, which older versions ignore.
 type message struct {
-	Query    *query            `json:"query,omitempty"`
-	Report   *queryResponse    `json:"report,omitempty"`
-	Fetch    *arrivalsRequest  `json:"fetch,omitempty"`
-	Arrivals *arrivalsPage     `json:"arrivals,omitempty"`
-	Count    *forecastRequest  `json:"count,omitempty"`
+	Query    *query            `json:"query,omitempty"`    // Asks for the progress of a drain.
+	Report   *queryResponse    `json:"report,omitempty"`   // The response to Query.
+	Fetch    *arrivalsRequest  `json:"fetch,omitempty"`    // Asks which clients have recently connected; see [arrivalLog].
+	Arrivals *arrivalsPage     `json:"arrivals,omitempty"` // The response to Fetch.
+	Count    *targetRequest    `json:"count,omitempty"`    // Asks what a drain would do.
 	Kick     *kickRequest      `json:"kick,omitempty"`
 	Find     *findRequest      `json:"find,omitempty"`
-	Fitness  *forecastRequest  `json:"fitness,omitempty"`
-	Forecast *forecastResponse `json:"forecast,omitempty"` // The response to Count, Kick, Find and Fitness.
+	Fitness  *targetRequest    `json:"fitness,omitempty"`
+	Forecast *exchangeResponse `json:"forecast,omitempty"` // Despite its name, the response to all of Count, Kick, Find and Fitness.
 }
 
-// query asks an edge for its report on a command.
+// query asks an edge how far it is with a drain command.
 type query struct {
 	Command intent.Command `json:"command"`
-	Sent    time.Time      `json:"sent"` // By the clock of the sender, which gets it back.
-	// Records are those of the command. They are sent to an edge that gossip has not reached.
+	Sent    time.Time      `json:"sent"` // By the sender's clock. The response echoes it.
+	// Records are the command's records, for an edge to which gossip has not delivered them yet.
 	Records []records.Record `json:"records,omitempty"`
 }
 
 type queryResponse struct {
 	Command intent.Command `json:"command"`
-	Sent    time.Time      `json:"sent"` // That of the query.
+	Sent    time.Time      `json:"sent"` // Copied from the query.
 	Report
 }
 
@@ -57,7 +57,8 @@ func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
 	case m.Fetch != nil:
 		c.roster.send(from, message{Arrivals: c.arrivals.page(*m.Fetch, now)})
 	case m.Count != nil:
-		c.roster.send(from, message{Forecast: &forecastResponse{ID: m.Count.ID, EdgeForecast: c.exchange.countClients(m.Count.Target, now)}})
+		forecast := c.exchange.countClients(m.Count.Target, now)
+		c.roster.send(from, message{Forecast: &exchangeResponse{ID: m.Count.ID, EdgeForecast: forecast}})
 	case m.Kick != nil:
 		c.roster.send(from, message{Forecast: c.serveKick(m.Kick, now)})
 	case m.Find != nil:
@@ -80,11 +81,11 @@ func (c *Coordinator) receiveWithLock(from string, m message, now time.Time) {
 	case m.Query != nil:
 		c.serveQuery(from, m.Query, now)
 	case m.Report != nil:
-		c.waiter.takeReport(from, m.Report)
+		c.waiter.storeReport(from, m.Report)
 	case m.Arrivals != nil:
-		c.elsewhere.take(from, m.Arrivals, now)
+		c.peerArrivals.applyPage(from, m.Arrivals, now)
 	case m.Forecast != nil:
-		c.exchange.takeResponse(*m.Forecast)
+		c.exchange.deliverResponse(*m.Forecast)
 	}
 }
 
@@ -96,5 +97,5 @@ func (c *Coordinator) serveQuery(from string, q *query, now time.Time) {
 			c.o.Store.Merge(r, now)
 		}
 	}
-	c.roster.send(from, message{Report: &queryResponse{q.Command, q.Sent, c.report(q.Command, now)}})
+	c.roster.send(from, message{Report: &queryResponse{Command: q.Command, Sent: q.Sent, Report: c.ownReport(q.Command, now)}})
 }

@@ -6,8 +6,10 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
-// targetsFor returns the targets about which another edge is asked in place of t. A version that knows no nodes would find none of their clients, and report that
-// it is done. So it is asked about each endpoint.
+// This file lets a drain work with edges that run older versions of mqedge.
+
+// targetsFor returns the targets to ask another edge about, in place of t. A version that cannot drain by node name would find no clients
+// for a node, and report that it is done. So such an edge is asked about each of the node's endpoints.
 func targetsFor(p peer, s *intent.State, t intent.Target) []intent.Target {
 	if p.knowsNodes {
 		return []intent.Target{t}
@@ -15,7 +17,8 @@ func targetsFor(p peer, s *intent.State, t intent.Target) []intent.Target {
 	return s.WithoutNodes(t)
 }
 
-// plus joins two reports of an edge that knows no nodes. The result is complete only if both are, and it is enabled if either is.
+// plus adds up an older edge's reports about two targets from targetsFor. The state is [Complete] only if both states are. It is [Enabled],
+// which means that the drain was undone, if either state is.
 func (r Report) plus(other Report) Report {
 	sum := Report{
 		State: r.State, Connections: r.Connections + other.Connections, Away: r.Away + other.Away, Stranded: r.Stranded + other.Stranded,
@@ -29,11 +32,11 @@ func (r Report) plus(other Report) Report {
 	return sum
 }
 
-// publishedReport stands in for the report of an edge that cannot be asked. It has the connections that the edge has last published for some endpoints.
+// publishedReport makes a report for an edge that cannot be queried, from the connection counts that the edge last published by gossip.
 func (p peer) publishedReport(endpoints []intent.EndpointState) Report {
 	report := Report{State: TooOld}
 	for _, e := range endpoints {
-		report.Connections += p.left[leftKey(e.Place)]
+		report.Connections += p.remaining[endpointHash(e.Place)]
 	}
 	return report
 }

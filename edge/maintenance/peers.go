@@ -16,30 +16,38 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// The kinds of records in which a member describes itself. Their key is its name.
+// The kinds of gossip records in which a member describes itself. The key is the member's name.
 const (
-	// kindRole says what a member is. Released versions have none.
+	// kindRole says whether a member is an edge, and what its version supports. The oldest versions do not write it.
 	kindRole = "role"
-	// kindEdge has the connections of an edge at drained endpoints. Commit 155e789 reads and writes it, and takes each member that has one for an edge.
-	kindEdge = "edge"
-	// kindEvicting says how many clients an edge evicts because of the latest share that was set by hand.
+	// kindRemaining has an edge's remaining connections to drained endpoints. Older versions (release 155e789) use it too, and
+	// treat every member with this record as an edge.
+	kindRemaining = "edge"
+	// kindEvicting acknowledges a `mqedge route` command, which sets a route's share (its percentage of the clients). The record says how
+	// many clients the edge evicts as a result.
 	kindEvicting = "moving"
 )
 
 const (
-	// ownTTL is the lifetime of the records in which a member describes itself.
-	ownTTL = time.Hour
-	// leftInterval is the minimum time between two records of kind edge.
-	leftInterval = 2 * time.Second
-	// maxLeft is the number of endpoints that fit into a record of kind edge.
-	maxLeft          = 28
-	followersTimeout = 2 * time.Second
+	// memberRecordTTL is the lifetime of the records in which a member describes itself.
+	memberRecordTTL = time.Hour
+	// remainingInterval is the minimum time between two records of kindRemaining.
+	remainingInterval = 2 * time.Second
+	// maxRemainingEndpoints is the number of endpoints that fit into a record of kindRemaining.
+	maxRemainingEndpoints = 28
+	shareAckTimeout       = 2 * time.Second
 	// newMemberGrace is how long the role of a member may take to arrive after the member itself.
 	newMemberGrace = 3 * time.Second
 )
 
+// The values of the local parameter of [records.Store.Get]. Gossip carries only shared records.
+const (
+	localRecord  = true
+	sharedRecord = false
+)
+
 // Kinds returns the kinds of all shared records of maintenance.
-func Kinds() []string { return append(intent.Kinds(), kindRole, kindEdge, kindEvicting) }
+func Kinds() []string { return append(intent.Kinds(), kindRole, kindRemaining, kindEvicting) }
 
 // Peers is the gossip cluster.
 type Peers interface {
@@ -60,50 +68,51 @@ type Member struct {
 
 type roleValue struct {
 	Edge    bool `json:"edge"`    // It has upstreams.
-	Shares  bool `json:"shares"`  // It obeys the commands of other edges.
-	Nodes   bool `json:"nodes"`   // Its version knows nodes.
-	Groups  bool `json:"groups"`  // Its version knows kicks and bans of groups.
+	Shares  bool `json:"shares"`  // It shares commands with other edges, and so obeys theirs.
+	Nodes   bool `json:"nodes"`   // Its version can drain by node name.
+	Groups  bool `json:"groups"`  // Its version can kick and ban groups of clients.
 	Force   bool `json:"force"`   // Its version can force a move, and cancel a rebalance.
 	Forget  bool `json:"forget"`  // Its version stops reporting a forgotten member.
 	Find    bool `json:"find"`    // Its version responds to a search for a device.
-	Fitness bool `json:"fitness"` // Its version reports its part of a [Fitness].
+	Fitness bool `json:"fitness"` // Its version responds to [Exchange.Fitness].
 
-	NoDevices bool `json:"no_devices,omitempty"` // See [intent.View].
+	NoDevices bool `json:"no_devices,omitempty"` // It has only gRPC listeners, and so no MQTT clients.
 }
 
-type edgeValue struct {
-	Left map[string]int `json:"left,omitempty"` // By leftKey.
+type remainingValue struct {
+	Left map[string]int `json:"left,omitempty"` // The remaining connections, by endpointHash.
 }
 
 type evictingValue struct {
 	Route   string `json:"route"` // The key of the share's record.
-	Stamp   uint64 `json:"stamp"` // Its stamp.
+	Stamp   uint64 `json:"stamp"` // The version of that record.
 	Clients int    `json:"clients"`
 }
 
-// role is what another member is to a drain.
+// role says how another member takes part in a drain.
 type role uint8
 
 const (
-	reporting     role = iota // It is an edge that responds to queries.
-	independent               // It is such an edge, but it does not share drains.
-	released                  // It is an edge of a version without queries.
+	reporting     role = iota // An edge that applies other edges' drains, and responds to queries about their progress.
+	independent               // An edge that ignores other edges' commands, because its setting gossip.share lacks drains.
+	legacy                    // An edge that is too old to respond to queries.
 	presumedAgent             // It announces endpoints, and its version does not say whether it is an edge too.
-	undecided                 // It has only just appeared.
+	undecided                 // It has only just appeared, and its role record may still arrive.
 )
 
+// peer is another member that is an edge, or may be one.
 type peer struct {
 	Member
-	role role
-	left map[string]int // From its record of kind edge. It is nil without one.
+	role      role
+	remaining map[string]int // Connections to drained endpoints, by endpointHash. Nil if it has no record of kindRemaining.
 
 	knowsNodes, knowsGroups, knowsForce, knowsFind, knowsFitness bool
 
-	noDevices bool // It has upstreams only for hooks.
+	hooksOnly bool // It has upstreams only for hooks.
 }
 
-// followsCommands reports whether a member is alive, and is not known to ignore the commands of other edges.
-func (p peer) followsCommands() bool { return !p.Dead && p.role != independent }
+// obeysCommands reports whether a member is alive, and is not known to ignore the commands of other edges.
+func (p peer) obeysCommands() bool { return !p.Dead && p.role != independent }
 
 // isUnreachableEdge reports whether a member is dead to gossip, but may still serve clients.
 func (p peer) isUnreachableEdge() bool { return p.Dead && !p.Forgotten && p.role != presumedAgent }
@@ -112,9 +121,9 @@ func containsPeer(peers []peer, name string) bool {
 	return slices.ContainsFunc(peers, func(p peer) bool { return p.Name == name })
 }
 
-// shared returns the value of a shared record, as far as this version understands it.
-func shared[T any](s *records.Store, kind, key string, now time.Time) (value T, found bool) {
-	r, found := s.Get(kind, key, false, now)
+// readRecord returns the value of a shared record, as far as this version understands it.
+func readRecord[T any](s *records.Store, kind, key string, now time.Time) (value T, found bool) {
+	r, found := s.Get(kind, key, sharedRecord, now)
 	if !found || !r.Applies(now) {
 		return value, false
 	}
@@ -122,16 +131,16 @@ func shared[T any](s *records.Store, kind, key string, now time.Time) (value T, 
 	return value, true
 }
 
-// publish tells the other members what this one is. An edge that shares commands also tells them how far it has got. c.mu is held.
-func (c *Coordinator) publish(s *snapshot, now time.Time) {
-	if !s.view.Member || c.frozen {
+// publishMemberRecords writes this member's role and, if it is an edge that obeys other edges' commands, its progress. c.mu is held.
+func (c *Coordinator) publishMemberRecords(s *snapshot, now time.Time) {
+	if !s.view.Member || c.handedOver {
 		return
 	}
 	members := c.o.Peers.Members()
 	if len(members) == 0 {
 		return
 	}
-	c.keepRolesOfDead(members, now)
+	c.copyRolesOfDead(members, now)
 	self := members[0].Name
 	isEdge := len(s.view.Upstreams) > 0
 	stated := roleValue{
@@ -139,86 +148,86 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 		Nodes: true, Groups: true, Force: true, Forget: true, Find: true, Fitness: true,
 	}
 	c.publishRecord(kindRole, self, stated, 0, now)
-	followsCommands := isEdge && s.view.Shared
-	if !followsCommands || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
+	obeysCommands := isEdge && s.view.Shared
+	if !obeysCommands || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
 		return
 	}
-	c.publishRecord(kindEdge, self, leftOf(&s.state), leftInterval, now)
+	c.publishRecord(kindRemaining, self, remainingConnections(&s.state), remainingInterval, now)
 	for _, l := range s.view.Listeners {
 		for _, r := range l.Routes {
 			if r.Settable {
-				c.publishFollowed(s, self, intent.Route{Listener: l.Name, Upstream: r.Upstream}, now)
+				c.publishShareAck(s, self, intent.Route{Listener: l.Name, Upstream: r.Upstream}, now)
 			}
 		}
 	}
 }
 
-// publishFollowed tells the other edges, once for each command, that this edge has followed the shared share of a route and how many clients it evicts
-// for that reason. c.mu is held.
-func (c *Coordinator) publishFollowed(s *snapshot, self string, route intent.Route, now time.Time) {
+// publishShareAck tells the other edges that this edge has applied the latest cluster-wide `mqedge route` command for a route, and how
+// many clients it evicts as a result. It does so once per command. c.mu is held.
+func (c *Coordinator) publishShareAck(s *snapshot, self string, route intent.Route, now time.Time) {
 	key := route.Key()
-	share, found := c.o.Store.Get(intent.KindShare, key, false, now)
+	share, found := c.o.Store.Get(intent.KindShare, key, sharedRecord, now)
 	if !found {
 		return
 	}
-	alreadyPublished := c.followed[key] == share.Stamp
+	alreadyPublished := c.ackedShares[key] == share.Stamp
 	if alreadyPublished {
 		return
 	}
-	c.followed[key] = share.Stamp
+	c.ackedShares[key] = share.Stamp
 	value := evictingValue{Route: key, Stamp: share.Stamp}
 	eviction := s.reroute(route.Listener)
-	beganInThisStep := eviction.Began.Equal(now)
-	if beganInThisStep {
+	causedByThisCommand := eviction.Began.Equal(now) // Older evictions belong to earlier changes.
+	if causedByThisCommand {
 		value.Clients = eviction.Closed + eviction.Queued
 	}
 	c.publishRecord(kindEvicting, self, value, 0, now)
 }
 
-// publishRecord writes a record of this member if its value has changed, or if a third of its lifetime has passed. It does not write more often than at
-// an interval.
-func (c *Coordinator) publishRecord(kind, self string, value any, interval time.Duration, now time.Time) {
+// publishRecord writes a record of this member if its value has changed, or if a third of its lifetime has passed. It writes at most once
+// per minInterval.
+func (c *Coordinator) publishRecord(kind, self string, value any, minInterval time.Duration, now time.Time) {
 	data, _ := json.Marshal(value) // This cannot fail for these types.
-	if r, found := c.o.Store.Get(kind, self, false, now); found {
-		age := ownTTL - r.Until.Sub(now)
-		tooSoon := age < interval
-		upToDate := age < ownTTL/3 && bytes.Equal(r.Value, data)
+	if r, found := c.o.Store.Get(kind, self, sharedRecord, now); found {
+		age := memberRecordTTL - r.Until.Sub(now)
+		tooSoon := age < minInterval
+		upToDate := age < memberRecordTTL/3 && bytes.Equal(r.Value, data)
 		if tooSoon || upToDate {
 			return
 		}
 	}
-	_, err := c.o.Store.Write(records.Record{Kind: kind, Key: self, Value: data, Until: now.Add(ownTTL)}, now)
-	c.complain(err)
+	_, err := c.o.Store.Write(records.Record{Kind: kind, Key: self, Value: data, Until: now.Add(memberRecordTTL)}, now)
+	c.logStoreError(err)
 }
 
-// leftKey identifies an endpoint in a few bytes.
-func leftKey(p intent.Place) string {
+// endpointHash identifies an endpoint in a few bytes.
+func endpointHash(p intent.Place) string {
 	return strconv.FormatUint(xxhash.Sum64String(p.Key())&(1<<32-1), 36)
 }
 
-// leftOf returns the connections at drained endpoints. If there are too many endpoints for a record, those with the fewest connections are left out.
-func leftOf(s *intent.State) (v edgeValue) {
+// remainingConnections counts the connections to drained endpoints. If not all endpoints fit into a record, it skips the emptiest ones.
+func remainingConnections(s *intent.State) (v remainingValue) {
 	drained := slicesx.Filter(s.Endpoints, func(e intent.EndpointState) bool { return e.Drain != nil })
 	slices.SortStableFunc(drained, func(a, b intent.EndpointState) int { return cmp.Compare(b.Connections, a.Connections) })
-	for _, e := range drained[:min(len(drained), maxLeft)] {
+	for _, e := range drained[:min(len(drained), maxRemainingEndpoints)] {
 		if v.Left == nil {
 			v.Left = make(map[string]int)
 		}
-		v.Left[leftKey(e.Place)] = e.Connections
+		v.Left[endpointHash(e.Place)] = e.Connections
 	}
 	return v
 }
 
-// AwaitFollowers returns how many other edges have followed the latest shared change of a share, and how many clients they evict. It waits until all have reported
-// that, but not for long, because edges without the route never do.
+// AwaitFollowers waits until the other edges (the followers) have acknowledged the latest `mqedge route` command for a route. It returns
+// how many have, and how many clients they evict. It gives up after shareAckTimeout, because edges without the route never acknowledge.
 func (c *Coordinator) AwaitFollowers(ctx context.Context, route intent.Route) (edges, clients int) {
 	changed, stop := c.o.Store.Subscribe(kindEvicting)
 	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, followersTimeout)
+	ctx, cancel := context.WithTimeout(ctx, shareAckTimeout)
 	defer cancel()
 	for {
-		edges, clients, all := c.followers(route, time.Now())
-		if all || ctx.Err() != nil {
+		edges, clients, allAcked := c.countShareAcks(route, time.Now())
+		if allAcked || ctx.Err() != nil {
 			return edges, clients
 		}
 		select {
@@ -228,25 +237,24 @@ func (c *Coordinator) AwaitFollowers(ctx context.Context, route intent.Route) (e
 	}
 }
 
-// followers returns how many edges have followed the latest shared share of a route, and how many clients they evict. All is false while an edge that
-// is expected to follow has not done so.
-func (c *Coordinator) followers(route intent.Route, now time.Time) (edges, clients int, all bool) {
-	share, found := c.o.Store.Get(intent.KindShare, route.Key(), false, now)
+// countShareAcks returns the current result for AwaitFollowers. allAcked is false while an expected acknowledgement is missing.
+func (c *Coordinator) countShareAcks(route intent.Route, now time.Time) (edges, clients int, allAcked bool) {
+	share, found := c.o.Store.Get(intent.KindShare, route.Key(), sharedRecord, now)
 	if !found || !c.latest.Load().view.Shared {
 		return 0, 0, true
 	}
-	all = true
+	allAcked = true
 	for _, p := range c.roster.peers(now) {
-		published, _ := shared[evictingValue](c.o.Store, kindEvicting, p.Name, now)
-		hasFollowed := published.Route == route.Key() && published.Stamp == share.Stamp
-		expectedToFollow := p.followsCommands() && p.role != presumedAgent
+		published, _ := readRecord[evictingValue](c.o.Store, kindEvicting, p.Name, now)
+		hasAcked := published.Route == route.Key() && published.Stamp == share.Stamp
+		ackExpected := p.obeysCommands() && p.role != presumedAgent
 		switch {
-		case hasFollowed:
+		case hasAcked:
 			edges++
 			clients += published.Clients
-		case expectedToFollow:
-			all = false
+		case ackExpected:
+			allAcked = false
 		}
 	}
-	return edges, clients, all
+	return edges, clients, allAcked
 }

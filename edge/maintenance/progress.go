@@ -12,11 +12,12 @@ type Progress struct {
 	Edges []EdgeProgress `json:"edges"`
 	// Alone is set if this process is not a member of gossip, so that it cannot see other edges.
 	Alone bool `json:"alone"`
-	// Uncounted are the hosts of edges that the result says nothing about: those that do not share drains, and those that gossip has declared dead.
+	// Uncounted are the hosts of edges that the result says nothing about: those that do not share drains, those that gossip has declared
+	// dead, and all other edges if the command was given with --local.
 	Uncounted []string `json:"uncounted"`
 	// PresumedAgents are the hosts of members that announce endpoints, and whose version does not say whether they are edges too.
 	PresumedAgents []string `json:"presumed_agents,omitempty"`
-	// Dead are the members of gossip that it has declared dead.
+	// Dead are the member names of the edges that gossip has declared dead.
 	Dead []string `json:"dead,omitempty"`
 }
 
@@ -29,14 +30,14 @@ type EdgeProgress struct {
 // Report is what an edge has left to do for a drain command.
 type Report struct {
 	State       ReportState `json:"state"`
-	Connections int         `json:"connections"` // At the endpoints of the command.
-	// Away are the evicted clients with a persistent session that are not back: no edge has connected them to another endpoint yet, or they have
-	// returned without their session.
+	Connections int         `json:"connections"` // Still open to the command's endpoints.
+	// Away counts the evicted clients whose persistent session has not been resumed: no edge has connected them to another endpoint yet, or
+	// they have reconnected without their session.
 	Away int `json:"away"`
-	// Lost are those of Away that have returned without their session, by the endpoint that lacked it.
+	// Lost counts the clients that have reconnected without their session, by the endpoint that lacked it. Away includes them.
 	Lost map[string]int `json:"lost,omitempty"`
-	// Stopped is set if the drained node has seemed to stop since its latest eviction. The clients that have returned without their
-	// session since then are in Late instead of Lost.
+	// Stopped is set if the drained node seems to have stopped after the last eviction. A client that reconnects after that without its
+	// session was too late: the session has probably ended with the node. It counts in Late instead of Lost, and is part of Away too.
 	Stopped bool           `json:"stopped,omitempty"`
 	Late    map[string]int `json:"late,omitempty"`
 	// NoticesLosses is set by the versions that fill Lost. Older ones take every client that reconnects as back.
@@ -46,23 +47,23 @@ type Report struct {
 	// Closed is the number of connections that the drain has closed so far, with or without a persistent session. Older versions do not
 	// report it.
 	Closed int `json:"closed,omitempty"`
-	// Opaque are the closed connections of protocol tcp. It is unknown whether they had a session.
+	// Opaque counts the closed connections of protocol tcp, which mqedge does not parse. It is unknown whether they had a session.
 	Opaque int    `json:"opaque"`
 	Paused string `json:"paused,omitempty"` // Why the eviction is paused.
 	Remedy
-	// WaitsFor says why the eviction takes longer than its time, although it is not paused.
+	// WaitsFor says why the eviction takes longer than planned, although it is not paused.
 	WaitsFor string `json:"waits_for,omitempty"`
 	// Losing is set if the eviction is paused because sessions are being lost.
 	Losing bool `json:"losing,omitempty"`
 	// Evicted says how the clients have left so far. It is zero unless a drained upstream has `move: live`.
 	Evicted Clients `json:"moved,omitzero"`
-	// Run identifies the memory from which Away is counted. An upgrade keeps it, and a restart changes it.
+	// Run is a random ID that shows when the counts were reset. A restart resets them and changes the ID, whereas an upgrade keeps both.
 	Run uint32 `json:"run,omitempty"`
-	// Member is the name of another edge in gossip.
+	// Member is the reporting edge's name in gossip. It is empty for this edge.
 	Member string `json:"member,omitempty"`
 }
 
-// ReportState says what the numbers of a report are worth.
+// ReportState says whether the numbers of a report are complete, or why they are not.
 type ReportState string
 
 // Only the numbers of a report that is Complete can show that an edge is done.
@@ -76,7 +77,8 @@ const (
 	TooOld    ReportState = "too_old"   // Its version cannot report. Connections is what it has last published, if anything.
 )
 
-// Progress returns how far a drain is. It asks the other edges, whose responses are part of later results, so it is meant to be called about twice a second.
+// Progress returns how far a drain is. It queries the other edges without waiting, so their responses appear in the results of later calls.
+// Call it about twice a second.
 func (c *Coordinator) Progress(commandText string, now time.Time) (Progress, error) {
 	command, err := decodeCommand(commandText)
 	if err != nil {
@@ -84,17 +86,18 @@ func (c *Coordinator) Progress(commandText string, now time.Time) (Progress, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	own := EdgeProgress{Report: c.report(command, now)}
+	own := EdgeProgress{Report: c.ownReport(command, now)}
 	if own.State == Unaware {
-		own.State = Enabled // The command was given here, so a restart has ended it.
+		// This edge issued the command, so it has lost it, for example in a restart. That has ended the drain, as `mqedge enable` would.
+		own.State = Enabled
 	}
 	return c.waiter.progress(command, own, c.latest.Load(), now), nil
 }
 
-// report takes a step, and returns the report of this edge. c.mu is held.
-func (c *Coordinator) report(command intent.Command, now time.Time) Report {
-	c.elsewhere.noteQuery(now)
-	known, ended := c.book(now).Knows(command) // This comes first, so that the step has applied the command if it is known.
+// ownReport brings the evictions up to date, and returns the report of this edge. c.mu is held.
+func (c *Coordinator) ownReport(command intent.Command, now time.Time) Report {
+	c.peerArrivals.recordQuery(now)
+	known, ended := c.intentBook(now).Knows(command) // This comes first, so that the step has applied the command if it is known.
 	c.step(now)
-	return c.reporter.report(command, c.latest.Load(), commandRecord{known, ended}, now)
+	return c.reporter.report(command, c.latest.Load(), commandRecord{known: known, ended: ended}, now)
 }

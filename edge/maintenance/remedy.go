@@ -12,14 +12,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// Remedy says how an operator ends a pause without removing its cause. Each field is a command line, or else says what to change. It is
-// empty if there is no way.
+// Remedy says how an operator can force or cancel a paused eviction. Each field is a command line, or else says what to change. A field is
+// empty if that action is impossible.
 type Remedy struct {
 	Force  string `json:"force,omitempty"`
 	Cancel string `json:"cancel,omitempty"`
 }
 
-// Advice returns a phrase for each way.
+// Advice returns a phrase for each possible action.
 func (r Remedy) Advice() (phrases []string) {
 	if r.Force != "" {
 		phrases = append(phrases, "to force the move: "+r.Force)
@@ -50,7 +50,8 @@ func remediesOf(s *snapshot, path evict.DataPath) map[string]Remedy {
 	return remedies
 }
 
-// endpointRemedy returns the remedy of an eviction that empties an endpoint. No command cancels one that no command has begun.
+// endpointRemedy returns the remedy of an eviction that empties an endpoint. An automatic eviction has no command to cancel it, so Cancel
+// then says what to change.
 func (s *snapshot) endpointRemedy(e evict.Status) Remedy {
 	if endpoint := s.endpointAt(e.Place); e.ByHand && endpoint.Drain != nil {
 		return s.drainRemedy(s.state.CommandOf(endpoint))
@@ -76,7 +77,9 @@ func (s *snapshot) drainRemedy(t intent.Target, how intent.How) Remedy {
 		target = "--host " + shellword.Quote(t.Host)
 	}
 	target += s.localFlag(how.Local)
-	return Remedy{Force: "mqedge drain " + target + s.overFlag(how.OverOr(s.view.Over)) + " --force", Cancel: "mqedge enable " + target}
+	defaultDuration := s.view.Over
+	duration := how.OverOr(defaultDuration)
+	return Remedy{Force: "mqedge drain " + target + s.overFlag(duration) + " --force", Cancel: "mqedge enable " + target}
 }
 
 func (s *snapshot) rebalanceRemedy(r *intent.Rebalance, path evict.DataPath) Remedy {
@@ -85,8 +88,9 @@ func (s *snapshot) rebalanceRemedy(r *intent.Rebalance, path evict.DataPath) Rem
 	if automatic := r.Rate > 0; automatic {
 		remedy = Remedy{Force: command + " --force", Cancel: "remove upstreams." + r.Upstream + ".rebalance, and run mqedge reload"}
 	}
-	if _, waitsFor := path.Surplus(r.Upstream, false); waitsFor != "" {
-		remedy.Force = "" // While an endpoint cannot take its share, no other has clients to give away.
+	const applyThreshold = false
+	if _, waitsFor := path.Surplus(r.Upstream, applyThreshold); waitsFor != "" {
+		remedy.Force = "" // Even a forced rebalance waits while the pool postpones it, for example because an endpoint is full.
 	}
 	return remedy
 }
@@ -98,7 +102,8 @@ func (s *snapshot) rerouteRemedy(r *intent.Reroute) Remedy {
 	for _, share := range r.Undo {
 		local := s.state.Shares[intent.Route{Listener: r.Listener, Upstream: share.Upstream}].IsLocal()
 		anyLocal = anyLocal || local
-		undo = append(undo, fmt.Sprintf("%s %s %g%%%s", command, shellword.Quote(share.Upstream), float64(share.Size)/1000, s.localFlag(local)))
+		percent := float64(share.Size) / 1000 // Size is in thousandths of a percent.
+		undo = append(undo, fmt.Sprintf("%s %s %g%%%s", command, shellword.Quote(share.Upstream), percent, s.localFlag(local)))
 	}
 	return Remedy{
 		Force:  command + s.localFlag(anyLocal) + " --force",

@@ -9,36 +9,39 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
-// reporter says what this edge has left to do for a drain command, whichever edge waits for it. It is not safe for concurrent use.
+// reporter builds this edge's [Report] for `mqedge drain --wait`: how many connections remain, and whether the evicted clients have
+// reconnected with their sessions. The command may have been given on any edge. It is not safe for concurrent use.
 type reporter struct {
-	path      evict.DataPath
-	process   func() Process
-	tracker   *evict.Tracker
-	elsewhere *arrivalReader
-	run       uint32 // See [Report].
+	path         evict.DataPath
+	process      func() Process
+	tracker      *evict.Tracker
+	peerArrivals *arrivalReader
+	runID        uint32 // See [Report].Run.
 }
 
-// commandRecord is what the store says about a drain command. See [intent.Book.Knows].
+// commandRecord says whether a drain command has reached this edge's store, and whether a later command has ended the drain.
 type commandRecord struct{ known, ended bool }
 
 // report returns the report of this edge. It is complete only if the command is in force here, and no connection or lost session can have been
 // overlooked.
 func (rp *reporter) report(command intent.Command, s *snapshot, record commandRecord, now time.Time) Report {
-	means := s.state.Drains.Means(command.Target)
+	// Means returns a predicate on Subjects. A Subject is an endpoint's Place (upstream and address) with its names.
+	inTarget := s.state.Drains.Means(command.Target)
 
-	r := Report{State: Complete, Run: rp.run, NoticesLosses: true}
+	r := Report{State: Complete, Run: rp.runID, NoticesLosses: true}
 	r.addEndpoints(s, command)
-	r.addPauses(s, means)
-	checking := rp.addEvictedClients(&r, s, means, now)
+	r.addPauses(s, inTarget)
+	checking := rp.addEvictedClients(&r, s, inTarget, now)
 
-	ignoresCommand := !command.Local && !s.view.Shared
+	obeysOtherEdges := s.view.Shared
+	ignoresCommand := !command.Local && !obeysOtherEdges
 	switch {
 	case !record.known || ignoresCommand:
 		r.State = Unaware
 	case record.ended:
 		r.State = Enabled
-	case r.State != Complete: // One of the endpoints is not drained, and that state stays.
-	case s.process.mayLackConnections() || rp.process().Upgrading: // An upgrade may have begun since the step.
+	case r.State != Complete: // Keep the state from addEndpoints, which has found an endpoint that is not drained.
+	case s.process.mayLackConnections() || rp.process().Upgrading: // An upgrade may have begun since the snapshot.
 		r.State = Upgrading
 	case checking:
 		r.State = Checking
@@ -46,12 +49,12 @@ func (rp *reporter) report(command intent.Command, s *snapshot, record commandRe
 	return r
 }
 
-// addEndpoints adds the connections at the endpoints of a command. If one of them is not drained, the state becomes [Enabled] if a later command has
-// enabled any, and [Unaware] otherwise.
+// addEndpoints adds the connections at the endpoints of a command. An endpoint that is not drained changes the state: to [Enabled] if a
+// later command has enabled it, and otherwise to [Unaware]. Enabled wins.
 func (r *Report) addEndpoints(s *snapshot, command intent.Command) {
 	drains := s.state.Drains
 	for _, e := range s.state.Of(command.Target) {
-		if drains.ForAnother(command, e.Subject()) {
+		if drains.ForAnother(command, e.Subject()) { // For example, e has only inherited the drained endpoint's address.
 			continue
 		}
 		r.Connections += e.Connections
@@ -64,31 +67,36 @@ func (r *Report) addEndpoints(s *snapshot, command intent.Command) {
 			r.State = Unaware // The endpoint's record is still on its way.
 		}
 	}
-	if e, found := underAnotherName(s, command.Target); found {
+	if e, found := findInOtherUpstream(s, command.Target); found {
 		r.Connections += e.Connections
+		// The operator reads this on the edge that got the command, so "another edge" is this one.
 		r.Paused = "another edge has " + e.Address + " in the upstream " + e.Upstream + ", which is not drained; use --host"
 	}
 }
 
-// underAnotherName finds connections to the endpoint of a target on an edge that does not know its upstream. They are not drained, but they are on the node.
-func underAnotherName(s *snapshot, t intent.Target) (intent.EndpointState, bool) {
+// findInOtherUpstream handles a target whose upstream this edge does not have. It looks for connections to the same address in another
+// upstream. The command does not drain them, but they are on the same node.
+func findInOtherUpstream(s *snapshot, t intent.Target) (intent.EndpointState, bool) {
 	inUnknownUpstream := t.Endpoint != "" && s.view.Upstream(t.Upstream) == nil
 	if !inUnknownUpstream {
 		return intent.EndpointState{}, false
 	}
 	for _, e := range s.state.Endpoints {
 		hasClientsAtAddress := e.Address == t.Endpoint && e.Connections > 0
-		if hasClientsAtAddress && !s.state.Drains.Means(t)(e.Subject()) {
+		if !hasClientsAtAddress {
+			continue
+		}
+		if inTarget := s.state.Drains.Means(t); !inTarget(e.Subject()) {
 			return e, true
 		}
 	}
 	return intent.EndpointState{}, false
 }
 
-// addPauses adds why the manual drains of the endpoints that a command means are paused or late. The first reason of each kind is kept.
-func (r *Report) addPauses(s *snapshot, means func(intent.Subject) bool) {
+// addPauses adds why the manual drains of the target's endpoints are paused or delayed. The first reason of each kind is kept.
+func (r *Report) addPauses(s *snapshot, inTarget func(intent.Subject) bool) {
 	for _, eviction := range s.evictions {
-		if !eviction.ByHand || !means(s.endpointAt(eviction.Place).Subject()) {
+		if !eviction.ByHand || !inTarget(s.endpointAt(eviction.Place).Subject()) {
 			continue
 		}
 		r.Paused = cmp.Or(r.Paused, eviction.Paused)
@@ -98,11 +106,12 @@ func (r *Report) addPauses(s *snapshot, means func(intent.Subject) bool) {
 	}
 }
 
-// addEvictedClients adds what has become of the clients that have left the endpoints which a command means. Checking reports whether that is still
-// uncertain, because the logs of other edges or the test of an endpoint are outstanding.
-func (rp *reporter) addEvictedClients(r *Report, s *snapshot, means func(intent.Subject) bool, now time.Time) (checking bool) {
+// addEvictedClients adds what has become of the clients that were evicted from the target's endpoints; [Report] explains the counts.
+// checking is true while the counts may be wrong: this edge has yet to read which clients have reconnected through other edges, or is still
+// testing whether an endpoint keeps sessions.
+func (rp *reporter) addEvictedClients(r *Report, s *snapshot, inTarget func(intent.Subject) bool, now time.Time) (checking bool) {
 	for _, count := range rp.tracker.Counts() {
-		if !means(count.Subject()) {
+		if !inTarget(count.Subject()) {
 			continue
 		}
 		if count.Results != nil {
@@ -111,28 +120,29 @@ func (rp *reporter) addEvictedClients(r *Report, s *snapshot, means func(intent.
 		r.Opaque += count.Opaque
 		r.Closed += count.Closed
 		r.Stopped = r.Stopped || !count.Stopped.IsZero()
-		stranded := slices.Contains(s.state.Emptied, count.Upstream)
-		if stranded {
+		upstreamEmptied := slices.Contains(s.state.Emptied, count.Upstream)
+		if upstreamEmptied {
 			r.Stranded += count.Away
 		} else {
 			r.Away += count.Away
 		}
-		checking = checking || rp.elsewhere.lacksArrivals(count, stranded, now)
+		checking = checking || rp.peerArrivals.lacksArrivals(count, upstreamEmptied, now)
 
-		missingSessionsCount, known := rp.countsMissingSessions(count)
-		if missingSessionsCount {
+		hasLost, known := rp.hasLostSessions(count)
+		if hasLost {
 			r.Lost = addCounts(r.Lost, count.Lost)
 			r.Late = addCounts(r.Late, count.Late)
-			r.Away += total(count.Lost) + total(count.Late)
+			r.Away += total(count.Lost) + total(count.Late) // Away counts every session that was not resumed.
 		}
 		checking = checking || !known
 	}
 	return checking
 }
 
-// countsMissingSessions reports whether an endpoint has clients that have returned without their session, and that count against its drain.
-// They count only if the upstream is to share sessions and the endpoint keeps sessions at all. Known is false while the endpoint is being tested.
-func (rp *reporter) countsMissingSessions(count evict.Count) (counts, known bool) {
+// hasLostSessions reports whether an endpoint's clients have reconnected without sessions that should have survived. A session should
+// survive if the configuration expects the upstream's endpoints to find each other's sessions, and the endpoint keeps sessions at all.
+// known is false while the latter is being tested.
+func (rp *reporter) hasLostSessions(count evict.Count) (hasLost, known bool) {
 	if len(count.Lost)+len(count.Late) == 0 || !rp.path.SharesSessions(count.Upstream) {
 		return false, true
 	}

@@ -8,9 +8,10 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// roster knows the other members of gossip by the records that they publish, and sends them messages. It is safe for concurrent use.
+// roster lists the other gossip members, and sends them messages. It learns from their records which members are edges, and what their
+// versions support. It is safe for concurrent use.
 type roster struct {
-	gossip Peers
+	gossip Peers // Its Members lists this process first.
 	store  *records.Store
 }
 
@@ -41,22 +42,22 @@ func (r roster) peers(now time.Time) (peers []peer) {
 	return peers
 }
 
-// peerOf describes a member by the records that it has published. MayBeEdge is false only if the member says that it is not an edge.
+// peerOf describes a member by the records that it has published. mayBeEdge is false only if the member says that it is not an edge.
 func (r roster) peerOf(m Member, now time.Time) (p peer, mayBeEdge bool) {
 	p = peer{Member: m}
-	edge, hasEdgeRecord := shared[edgeValue](r.store, kindEdge, m.Name, now)
-	p.left = edge.Left
-	if hasEdgeRecord && p.left == nil {
-		p.left = map[string]int{}
+	edge, publishesRemaining := readRecord[remainingValue](r.store, kindRemaining, m.Name, now)
+	p.remaining = edge.Left
+	if publishesRemaining && p.remaining == nil {
+		p.remaining = map[string]int{} // Nil would mean that the member does not publish its connections to drained endpoints.
 	}
 	stated, hasRoleRecord := r.statedRole(m, now)
-	p.knowsFind, p.noDevices = stated.Find, stated.NoDevices
+	p.knowsFind, p.hooksOnly = stated.Find, stated.NoDevices
 	switch {
 	case !hasRoleRecord:
-		p.role = presumeRole(m, hasEdgeRecord, now)
+		p.role = presumeRole(m, publishesRemaining, now)
 	case !stated.Edge:
 		return peer{}, false
-	case stated.Shares:
+	case stated.Shares: // It obeys other edges' commands.
 		p.role = reporting
 		p.knowsNodes = stated.Nodes
 		p.knowsGroups = stated.Groups
@@ -68,15 +69,15 @@ func (r roster) peerOf(m Member, now time.Time) (p peer, mayBeEdge bool) {
 	return p, true
 }
 
-// presumeRole returns the role of a member that has not stated one, because it is new or of a released version.
-func presumeRole(m Member, hasEdgeRecord bool, now time.Time) role {
+// presumeRole guesses the role of a member without a role record. Such a member has just joined, or runs an older version.
+func presumeRole(m Member, publishesRemaining bool, now time.Time) role {
 	switch {
 	case now.Sub(m.Since) < newMemberGrace:
 		return undecided
-	case hasEdgeRecord:
-		return released
-	case !m.Announces: // Commit 85c2d3c does not say what it is, but a member that announces nothing is not an agent.
-		return released
+	case publishesRemaining:
+		return legacy
+	case !m.Announces: // The first release (85c2d3c) writes neither record. A member that announces no endpoints is not an agent.
+		return legacy
 	}
 	return presumedAgent
 }

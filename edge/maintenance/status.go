@@ -12,13 +12,13 @@ import (
 
 // Drains is the response of /api/v1/drains: which edges a drain by hand affects, and what is drained now.
 type Drains struct {
-	On        string            `json:"on"`             // Where drains apply, for people. It is empty if this process is not a member of gossip.
-	Edges     []string          `json:"edges"`          // Their hosts, this one first. It is empty if this process is not a member of gossip.
-	Drained   []DrainedEndpoint `json:"drained"`        // On this edge.
-	Evictions []Eviction        `json:"moves"`          // Of this edge, for any reason.
-	Live      []LiveMoves       `json:"live,omitempty"` // Of this edge, for each upstream with `move: live`.
+	On        string            `json:"on"`             // Which edges a drain affects, in human-readable form. Empty without gossip.
+	Edges     []string          `json:"edges"`          // The hosts of those edges, this one first. Empty without gossip.
+	Drained   []DrainedEndpoint `json:"drained"`        // This edge's drained endpoints.
+	Evictions []Eviction        `json:"moves"`          // This edge's evictions, whatever has caused them.
+	Live      []LiveMoves       `json:"live,omitempty"` // This edge's totals for each upstream with `move: live`.
 
-	// These are the hosts of the edges that a shared command misses.
+	// These are the hosts of the edges that a command for all edges does not reach.
 	Unreachable []string `json:"unreachable,omitempty"` // Gossip has declared them dead, and they are not forgotten.
 	Independent []string `json:"independent,omitempty"` // They do not share drains.
 }
@@ -31,8 +31,8 @@ type DrainedEndpoint struct {
 	Node        string     `json:"node,omitempty"`
 	Reason      string     `json:"reason"`
 	Gone        bool       `json:"gone,omitempty"` // No upstream has the endpoint now. The drain applies again if it returns.
-	Connections int64      `json:"connections"`    // Of this edge.
-	Elsewhere   []EdgeLoad `json:"elsewhere"`      // Of the other edges that drain it, as they last published.
+	Connections int64      `json:"connections"`    // This edge's connections to the endpoint.
+	Elsewhere   []EdgeLoad `json:"elsewhere"`      // The counts that the other edges last published for it.
 }
 
 // EdgeLoad is how many clients an edge has at an endpoint.
@@ -44,15 +44,15 @@ type EdgeLoad struct {
 // Eviction describes an eviction that has connections left, or is paused.
 type Eviction struct {
 	Reason    string  `json:"reason"`             // As in the access log.
-	Listener  string  `json:"listener,omitempty"` // Of a changed share.
+	Listener  string  `json:"listener,omitempty"` // Set if a changed share has caused the eviction.
 	Upstream  string  `json:"upstream,omitempty"`
 	Endpoint  string  `json:"endpoint,omitempty"`
-	Left      int     `json:"left"`
+	Left      int     `json:"left"` // The clients that are still to be evicted.
 	Evicted   int     `json:"moved"`
 	Live      int     `json:"live,omitempty"` // Those of Evicted that stayed connected.
 	Remaining float64 `json:"remaining_seconds"`
-	Paused    string  `json:"paused,omitempty"`    // Why.
-	WaitsFor  string  `json:"waits_for,omitempty"` // Why it takes longer than its time, although it is not paused.
+	Paused    string  `json:"paused,omitempty"`    // Why the eviction is paused.
+	WaitsFor  string  `json:"waits_for,omitempty"` // Why it takes longer than planned, although it is not paused.
 	Remedy
 }
 
@@ -62,15 +62,16 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 	if upgradeJustEnded {
 		c.Step(now) // The latest step has seen only some of the connections.
 	}
-	s := cmp.Or(c.settled.Load(), c.latest.Load())
-	d := Drains{On: scope(&s.view, false), Edges: []string{}, Drained: []DrainedEndpoint{}, Evictions: []Eviction{}, Live: s.live}
+	s := cmp.Or(c.latestOutsideUpgrade.Load(), c.latest.Load())
+	const local = false // Describe a command without --local.
+	d := Drains{On: describeScope(&s.view, local), Edges: []string{}, Drained: []DrainedEndpoint{}, Evictions: []Eviction{}, Live: s.live}
 	if members := c.o.Peers.Members(); len(members) > 0 {
 		d.Edges = append(d.Edges, members[0].Host)
 	}
 	peers := c.roster.peers(now)
-	d.Unreachable, d.Independent = missedEdges(peers, !s.view.NoDevices)
+	d.Unreachable, d.Independent = unreachedEdges(peers, !s.view.NoDevices)
 	others := slices.DeleteFunc(peers, func(p peer) bool {
-		publishesDrains := p.followsCommands() && p.left != nil
+		publishesDrains := p.obeysCommands() && p.remaining != nil
 		return !s.view.Shared || !publishesDrains
 	})
 	for _, p := range others {
@@ -87,7 +88,7 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 	for _, e := range s.evictions {
 		pausedManualRebalance := e.Paused != "" && isManualRebalance(e)
 		if e.Queued > 0 || pausedManualRebalance {
-			eviction := describe(e)
+			eviction := describeEviction(e)
 			eviction.Remedy = s.remedies[e.ID]
 			d.Evictions = append(d.Evictions, eviction)
 		}
@@ -95,11 +96,11 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 	return d
 }
 
-// missedEdges returns the hosts for [Drains].Unreachable and Independent.
-func missedEdges(peers []peer, servesDevices bool) (unreachable, notSharing []string) {
+// unreachedEdges returns the hosts for [Drains].Unreachable and Independent.
+func unreachedEdges(peers []peer, servesDevices bool) (unreachable, notSharing []string) {
 	for _, p := range peers {
 		switch {
-		case servesDevices && p.noDevices: // An agent that serves hooks has none of the devices that this edge's commands concern.
+		case servesDevices && p.hooksOnly: // An agent that serves hooks has none of the devices that this edge's commands concern.
 		case p.isUnreachableEdge():
 			unreachable = append(unreachable, p.Host)
 		case p.role == independent && !p.Dead:
@@ -116,8 +117,8 @@ func describeDrained(e intent.EndpointState, others []peer) DrainedEndpoint {
 		Reason: e.Drain.Reason, Gone: e.Gone, Connections: int64(e.Connections), Elsewhere: []EdgeLoad{},
 	}
 	for _, p := range others {
-		if n, published := p.left[leftKey(e.Place)]; published {
-			drained.Elsewhere = append(drained.Elsewhere, EdgeLoad{p.Host, n})
+		if n, published := p.remaining[endpointHash(e.Place)]; published {
+			drained.Elsewhere = append(drained.Elsewhere, EdgeLoad{Edge: p.Host, Connections: n})
 		}
 	}
 	return drained
@@ -126,7 +127,7 @@ func describeDrained(e intent.EndpointState, others []peer) DrainedEndpoint {
 // isManualRebalance reports whether an eviction is a rebalance that a command has begun. Only automatic rebalancing has a rate.
 func isManualRebalance(e evict.Status) bool { return e.Rebalance != nil && e.Rebalance.Rate == 0 }
 
-func describe(e evict.Status) Eviction {
+func describeEviction(e evict.Status) Eviction {
 	eviction := Eviction{
 		Reason: e.Reason, Upstream: e.Place.Upstream, Endpoint: e.Place.Address,
 		Left: e.Queued, Evicted: e.Closed + e.Results.Moved, Live: e.Results.Moved,
@@ -141,7 +142,8 @@ func describe(e evict.Status) Eviction {
 	return eviction
 }
 
-// Shares says which shares of a listener were set by hand, and how far the eviction of its clients is since the latest change.
+// Shares lists the shares of a listener that `mqedge route` has set, and the progress of the eviction that the latest change has caused.
+// A share is the percentage of clients that a route sends to its upstream.
 type Shares struct {
 	ByHand   []ByHand       `json:"by_hand"`        // Never nil.
 	Eviction *ShareEviction `json:"move,omitempty"` // Nil if no client had to leave.
@@ -151,20 +153,20 @@ type Shares struct {
 type ByHand struct {
 	Route    string    `json:"route"` // Its conditions, as in the statistics of the listener.
 	Upstream string    `json:"upstream"`
-	InFile   float64   `json:"share_in_file"` // In percent. It applies again once it changes.
+	InFile   float64   `json:"share_in_file"` // The configured share, in percent. Changing it ends the manual share.
 	By       string    `json:"by"`
 	Since    time.Time `json:"since"`
 }
 
 // ShareEviction is the progress of the eviction that a changed share has caused.
 type ShareEviction struct {
-	Clients int       `json:"clients"` // To be evicted.
-	Evicted int       `json:"moved"`   // Of Clients.
+	Clients int       `json:"clients"` // All clients to evict, including Evicted.
+	Evicted int       `json:"moved"`   // The clients evicted so far.
 	Began   time.Time `json:"began"`
 	Over    float64   `json:"over_seconds"`
 	Ended   bool      `json:"ended"`
 	Waiting []string  `json:"waiting_for,omitempty"` // The upstreams for which the eviction is paused.
-	Paused  string    `json:"paused,omitempty"`      // Why.
+	Paused  string    `json:"paused,omitempty"`      // Why the eviction is paused.
 	Remedy
 }
 
@@ -179,12 +181,17 @@ func (c *Coordinator) Shares(listener string) *Shares {
 	shares := &Shares{ByHand: []ByHand{}}
 	for _, r := range routes {
 		if set, found := s.state.Shares[intent.Route{Listener: listener, Upstream: r.Upstream}]; found && r.Settable {
-			shares.ByHand = append(shares.ByHand, ByHand{r.Name, r.Upstream, float64(set.InFile) / 1000, set.By, set.Since})
+			shares.ByHand = append(shares.ByHand, ByHand{
+				Route: r.Name, Upstream: r.Upstream, InFile: float64(set.InFile) / 1000, By: set.By, Since: set.Since,
+			})
 		}
 	}
 	slices.SortFunc(shares.ByHand, func(a, b ByHand) int { return strings.Compare(a.Upstream, b.Upstream) })
 	if e := s.reroute(listener); e.Closed+e.Queued > 0 {
-		shares.Eviction = &ShareEviction{e.Closed + e.Queued, e.Closed, e.Began, e.Over.Seconds(), e.Done, e.Waiting, e.Paused, s.remedies[e.ID]}
+		shares.Eviction = &ShareEviction{ // A reroute never moves clients live.
+			Clients: e.Closed + e.Queued, Evicted: e.Closed, Began: e.Began, Over: e.Over.Seconds(), Ended: e.Done,
+			Waiting: e.Waiting, Paused: e.Paused, Remedy: s.remedies[e.ID],
+		}
 	}
 	if len(routes) == 0 && shares.Eviction == nil {
 		return nil
@@ -202,14 +209,14 @@ func (s *snapshot) eviction(id string) evict.Status {
 	return evict.Status{}
 }
 
-// reroute returns the latest eviction of a listener's shares. It is zero if there was none.
+// reroute returns the latest eviction that a change of a listener's shares has caused. It is zero if there was none.
 func (s *snapshot) reroute(listener string) evict.Status {
 	for _, e := range s.evictions {
 		if e.Reroute != nil && e.Reroute.Listener == listener {
 			return e
 		}
 	}
-	return s.finished[listener]
+	return s.finishedReroutes[listener]
 }
 
 // endpointAt returns the endpoint at a place with its names, or only the place if the snapshot has no endpoint there.

@@ -21,35 +21,39 @@ type WaitResult uint8
 const (
 	Waiting    WaitResult = iota
 	Done                  // Every edge has reported that the endpoints are empty and that their clients are back.
-	Ended                 // Another command has enabled an endpoint.
+	Ended                 // Another command has canceled the drain by enabling an endpoint.
 	Unreported            // The edges that report are done, but another one is silent or too old to report.
 	NotBack               // The endpoints are empty, but some clients have not come back in time.
 	Lost                  // Clients have returned without their sessions. The endpoints are empty, or the eviction has paused for that reason.
 )
 
-// Wait decides when a drain is finished.
+// Wait decides when `mqedge drain --wait` is finished. An edge loses its counts when it restarts, so Wait remembers the reports by run.
+// A run lasts from an edge's start to its next restart, and has a random ID in [Report].Run.
 type Wait struct {
 	// ReturnTime is how long evicted clients may take to come back once the endpoints are empty. With zero, only a lost session counts against
 	// the drain.
 	ReturnTime time.Duration
 
-	unfinished  map[string]string // The hosts of the edges whose latest report was not complete and empty, by member.
-	latest      map[uint32]Report // By the run of their edge.
-	wasStopped  map[uint32]bool   // [Report].Stopped in the first report of each run.
-	emptySince  time.Time         // Since when no edge has reported a connection.
-	silentSince time.Time         // Since when only silent edges have been in the way.
+	unfinished     map[string]string // The hosts of the edges whose latest report was not complete and empty, by member.
+	latest         map[uint32]Report // The latest report of each run.
+	stoppedAtStart map[uint32]bool   // [Report].Stopped in the first report of each run.
+	emptySince     time.Time         // Since when no edge has reported a connection.
+	silentSince    time.Time         // Since when the wait has depended only on silent edges.
 }
 
 // Summary adds up the reports of all edges.
 type Summary struct {
-	Connections, Stranded, Opaque int
-	Closed                        int            // As [Report].Closed.
-	Absent, Lost                  int            // The two parts of [Report].Away.
-	LostAt                        map[string]int // As [Report].Lost.
-	Losing                        bool
-	Paused, WaitsFor              string
-	Remedy                        Remedy // Of the pause in Paused.
-	Evicted                       Clients
+	Connections      int
+	Stranded         int            // Evicted clients with a persistent session whose upstream has no endpoint left.
+	Opaque           int            // Closed connections that mqedge did not parse, and that may have had a session.
+	Closed           int            // Connections that the drain has closed.
+	Absent           int            // Evicted clients that have not reconnected, or only after their node had stopped.
+	Lost             int            // Clients that have reconnected without their session.
+	LostAt           map[string]int // Lost, by the endpoint that lacked the session.
+	Losing           bool           // The eviction is paused because of lost sessions.
+	Paused, WaitsFor string         // Why the eviction is paused, or merely delayed.
+	Remedy           Remedy         // How to end the pause in Paused.
+	Evicted          Clients
 	// Hosts are the edges whose report is not complete, by its state.
 	Hosts map[ReportState][]string
 }
@@ -90,37 +94,40 @@ func (p Progress) Sum() Summary {
 // An older edge does not report Closed. It counts its reconnecting clients only in an upstream with `move: live`.
 func (s Summary) Departed() int { return s.Evicted.Live + max(s.Closed, s.Evicted.Reconnect) }
 
-// Complete returns the progress with what the wait has seen earlier. Call it for each progress, and pass its result to [Wait.Judge].
+// Complete fills the gaps in p from earlier reports, for edges that have since restarted, left or died. Call it after each poll, and pass
+// its result to [Wait.Judge].
 func (w *Wait) Complete(p Progress) Progress {
 	if len(p.Edges) == 0 {
 		return p
 	}
 	p.Edges = slices.Clone(p.Edges)
-	w.ignoreNewStops(p.Edges)
-	w.remember(p.Edges)
+	w.countLateAsLost(p.Edges)
+	w.recordReports(p.Edges)
 	w.addDeadEdges(&p)
-	w.addForgottenClients(&p)
+	w.addMissingRuns(&p)
 	return p
 }
 
-// ignoreNewStops counts late clients as lost unless their node had stopped before the wait began. Operators stop a node after the wait, so
-// what looks like a stop during the wait may be a network fault, and must not hide the sessions that the cluster loses.
-func (w *Wait) ignoreNewStops(edges []EdgeProgress) {
-	if w.wasStopped == nil {
-		w.wasStopped = make(map[uint32]bool)
+// countLateAsLost moves [Report].Late to Lost, unless the drained node had stopped before the wait began.
+//
+// A client is Late if it has reconnected too late to fetch its session, because the node seemed to have stopped. But operators stop a
+// node only after the wait. So an apparent stop during the wait may be a network fault, which must not hide lost sessions.
+func (w *Wait) countLateAsLost(edges []EdgeProgress) {
+	if w.stoppedAtStart == nil {
+		w.stoppedAtStart = make(map[uint32]bool)
 	}
 	for i, e := range edges {
-		if _, seen := w.wasStopped[e.Run]; !seen {
-			w.wasStopped[e.Run] = e.Stopped
+		if _, seen := w.stoppedAtStart[e.Run]; !seen {
+			w.stoppedAtStart[e.Run] = e.Stopped
 		}
-		if !w.wasStopped[e.Run] {
+		if !w.stoppedAtStart[e.Run] {
 			edges[i].Lost, edges[i].Late = addCounts(e.Lost, e.Late), nil
 		}
 	}
 }
 
-// remember notes the latest report of each run, and which edges have not yet reported that they are empty.
-func (w *Wait) remember(edges []EdgeProgress) {
+// recordReports saves the latest report of each run, and which edges have not yet reported that they are empty.
+func (w *Wait) recordReports(edges []EdgeProgress) {
 	if w.latest == nil {
 		w.latest = make(map[uint32]Report)
 		w.unfinished = make(map[string]string)
@@ -132,27 +139,28 @@ func (w *Wait) remember(edges []EdgeProgress) {
 		} else {
 			w.unfinished[e.Member] = e.Edge
 		}
-		if e.Run != 0 {
+		if e.Run != 0 { // An edge that is silent or too old has no run ID.
 			w.latest[e.Run] = e.Report
 		}
 	}
 }
 
-// addDeadEdges lists each edge as silent that gossip has declared dead before it was empty. It may only be cut off from gossip, and still have clients.
+// addDeadEdges adds a [Silent] report for each edge that gossip has declared dead before the edge finished the drain. Such an edge may
+// merely be cut off from gossip, and still have clients.
 func (w *Wait) addDeadEdges(p *Progress) {
 	for _, member := range p.Dead {
 		host, unfinished := w.unfinished[member]
 		if !unfinished {
 			continue
 		}
-		p.Edges = append(p.Edges, EdgeProgress{host, Report{State: Silent, Member: member}})
+		p.Edges = append(p.Edges, EdgeProgress{Edge: host, Report: Report{State: Silent, Member: member}})
 		p.Uncounted = slices.DeleteFunc(slices.Clone(p.Uncounted), func(other string) bool { return other == host })
 	}
 }
 
-// addForgottenClients adds the moved and absent clients of each run that no longer reports to those of this edge. An edge forgets them when it
-// restarts, and stops reporting them when it leaves, but neither brings them back.
-func (w *Wait) addForgottenClients(p *Progress) {
+// addMissingRuns finds the runs that p lacks, and adds their last counts to this edge's report. An edge that restarts or leaves stops
+// reporting its evicted clients, but that does not mean that they have reconnected.
+func (w *Wait) addMissingRuns(p *Progress) {
 	own := &p.Edges[0]
 	for run, last := range w.latest {
 		stillReports := slices.ContainsFunc(p.Edges, func(e EdgeProgress) bool { return e.Run == run })
@@ -166,8 +174,9 @@ func (w *Wait) addForgottenClients(p *Progress) {
 	}
 }
 
-// Judge returns the result after another look at the progress. It waits first for the endpoints to be empty, then for the evicted clients to return, and
-// then for the edges that are silent. An enabled endpoint ends the wait at once, and so does an eviction that has paused because of lost sessions.
+// Judge returns the result for the latest progress, without blocking. The result is [Waiting] until the endpoints are empty, then while
+// evicted clients may return, and then while silent edges may report. An enabled endpoint ends the wait at once, and so does an eviction
+// that has paused because of lost sessions.
 func (w *Wait) Judge(p Progress, now time.Time) WaitResult {
 	s := p.Sum()
 	if len(s.Hosts[Enabled]) > 0 {
@@ -199,8 +208,8 @@ func (w *Wait) Judge(p Progress, now time.Time) WaitResult {
 	return w.resultWhenEmpty(s, emptyFor)
 }
 
-// awaitsSilentEdge reports whether an edge that could send a complete report has not done so, and has had less than maxSilence for it. It starts and
-// resets that time. A state that a later version has added counts as silence.
+// awaitsSilentEdge reports whether an edge that could send a complete report has not done so, and has had less than maxSilence for it.
+// It updates w.silentSince. A state that a newer version has added counts as silence.
 func (w *Wait) awaitsSilentEdge(p Progress, now time.Time) bool {
 	isSilent := func(e EdgeProgress) bool { return e.State != Complete && e.State != TooOld }
 	if !slices.ContainsFunc(p.Edges, isSilent) {
@@ -213,8 +222,8 @@ func (w *Wait) awaitsSilentEdge(p Progress, now time.Time) bool {
 	return now.Sub(w.silentSince) < maxSilence
 }
 
-// resultWhenEmpty returns the result once the endpoints are empty and the times for absent clients and silent edges are over. A lost session weighs more
-// than a missing report, and that weighs more than an absent client.
+// resultWhenEmpty returns the result once the endpoints are empty and the times for absent clients and silent edges are over. A lost
+// session takes precedence over a missing report, and a missing report over an absent client.
 func (w *Wait) resultWhenEmpty(s Summary, emptyFor time.Duration) WaitResult {
 	reportMissing := len(s.Hosts) > 0
 	absenceCounts := w.ReturnTime > 0
@@ -222,7 +231,7 @@ func (w *Wait) resultWhenEmpty(s Summary, emptyFor time.Duration) WaitResult {
 	case s.Lost > 0:
 		return Lost
 	case reportMissing && emptyFor < maxSilence:
-		// An edge of a released version publishes its connections every two seconds, so it may not have published any for this drain yet.
+		// An edge that is too old to report publishes its connections only every two seconds, so they may be missing so far.
 		return Waiting
 	case reportMissing:
 		return Unreported

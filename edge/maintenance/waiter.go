@@ -8,21 +8,22 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// waiter collects the reports of the other edges for the commands that wait on this one. It is not safe for concurrent use.
+// waiter serves the `mqedge drain --wait` commands that poll this edge. It queries the other edges about their progress, and keeps their
+// latest reports. It is not safe for concurrent use.
 type waiter struct {
 	roster roster
 	store  *records.Store
-	waits  map[intent.Command]*waiting
+	waits  map[intent.Command]*waitState
 }
 
-// waiting is a command that waits on this edge.
-type waiting struct {
-	sent      time.Time
+// waitState is what the waiter keeps for one drain command.
+type waitState struct {
+	lastQuery time.Time
 	responses map[string]queryResponse // By member.
 }
 
 func newWaiter(members roster, store *records.Store) *waiter {
-	return &waiter{roster: members, store: store, waits: make(map[intent.Command]*waiting)}
+	return &waiter{roster: members, store: store, waits: make(map[intent.Command]*waitState)}
 }
 
 // progress joins the report of this edge with the latest ones of the others.
@@ -32,7 +33,7 @@ func (wt *waiter) progress(command intent.Command, own EdgeProgress, s *snapshot
 	peers := wt.roster.peers(now)
 	var reports map[string]Report
 	if !command.Local {
-		reports = wt.reports(command, peers, s, now)
+		reports = wt.collectReports(command, peers, s, now)
 	}
 	for _, other := range peers {
 		if other.role == presumedAgent {
@@ -44,34 +45,36 @@ func (wt *waiter) progress(command intent.Command, own EdgeProgress, s *snapshot
 		if other.Dead {
 			p.Dead = append(p.Dead, other.Name)
 		}
-		if command.Local || !other.followsCommands() {
+		if command.Local || !other.obeysCommands() {
 			p.Uncounted = append(p.Uncounted, other.Host)
 			continue
 		}
 		report, asked := reports[other.Name]
-		if !asked || other.role == released {
+		if !asked || other.role == legacy {
 			report = other.publishedReport(s.state.Of(command.Target))
 		}
-		if report.Paused != "" && !other.knowsForce { // Its version names no remedy, and cannot be forced.
+		// An older edge does not say how to end a pause. It cannot force a drain, so suggest only the command that cancels the drain.
+		if report.Paused != "" && !other.knowsForce {
 			report.Cancel = s.drainRemedy(command.Target, intent.How{}).Cancel
 		}
 		report.Member = other.Name
-		p.Edges = append(p.Edges, EdgeProgress{other.Host, report})
+		p.Edges = append(p.Edges, EdgeProgress{Edge: other.Host, Report: report})
 	}
 	return p
 }
 
-// reports asks the other edges about a command, and returns their latest reports by member.
-func (wt *waiter) reports(command intent.Command, peers []peer, s *snapshot, now time.Time) map[string]Report {
-	asked := make(map[intent.Target][]peer)
+// collectReports asks the other edges about a command, and returns their latest reports by member. An edge too old for node names
+// reports on each endpoint separately.
+func (wt *waiter) collectReports(command intent.Command, peers []peer, s *snapshot, now time.Time) map[string]Report {
+	peersByTarget := make(map[intent.Target][]peer)
 	for _, p := range peers {
 		for _, t := range targetsFor(p, &s.state, command.Target) {
-			asked[t] = append(asked[t], p)
+			peersByTarget[t] = append(peersByTarget[t], p)
 		}
 	}
 	reports := make(map[string]Report)
-	for t, peers := range asked {
-		responses := wt.ask(intent.Command{Target: t, Stamp: command.Stamp}, peers, s, now)
+	for t, peers := range peersByTarget {
+		responses := wt.queryPeers(intent.Command{Target: t, Stamp: command.Stamp}, peers, s, now)
 		for _, p := range peers {
 			part := recentReport(responses, p.Name, now)
 			if sum, found := reports[p.Name]; found {
@@ -92,23 +95,23 @@ func recentReport(responses map[string]queryResponse, member string, now time.Ti
 	return r.Report
 }
 
-// ask sends a query about a command to the other edges, unless one has just been sent. It returns their latest responses.
-func (wt *waiter) ask(command intent.Command, peers []peer, s *snapshot, now time.Time) map[string]queryResponse {
-	w := wt.waitFor(command, now)
+// queryPeers sends a query about a command to the other edges, unless one has just been sent. It returns their latest responses.
+func (wt *waiter) queryPeers(command intent.Command, peers []peer, s *snapshot, now time.Time) map[string]queryResponse {
+	w := wt.findOrAddWait(command, now)
 	if w == nil {
 		return nil
 	}
-	if now.Sub(w.sent) < queryInterval {
+	if now.Sub(w.lastQuery) < queryInterval {
 		return w.responses
 	}
-	w.sent = now
+	w.lastQuery = now
 	maps.DeleteFunc(w.responses, func(name string, _ queryResponse) bool { return !containsPeer(peers, name) })
 	for _, p := range peers {
 		if p.role != reporting || p.Dead {
 			continue
 		}
 		q := &query{Command: command, Sent: now}
-		if w.responses[p.Name].State == Unaware {
+		if w.responses[p.Name].State == Unaware { // Gossip has not delivered the command there, so send its records along.
 			book := intent.Book{Store: wt.store, View: s.view, Now: now}
 			q.Records = book.Records(command)
 		}
@@ -117,23 +120,23 @@ func (wt *waiter) ask(command intent.Command, peers []peer, s *snapshot, now tim
 	return w.responses
 }
 
-// waitFor returns the wait of a command, which it adds if necessary. It returns nil if too many commands wait. It first forgets the commands that have
-// not asked for waitMemory.
-func (wt *waiter) waitFor(command intent.Command, now time.Time) *waiting {
-	maps.DeleteFunc(wt.waits, func(_ intent.Command, w *waiting) bool { return now.Sub(w.sent) > waitMemory })
+// findOrAddWait returns the state of a command, or nil if too many commands wait. It first removes the commands that have not polled
+// within waitIdleTimeout.
+func (wt *waiter) findOrAddWait(command intent.Command, now time.Time) *waitState {
+	maps.DeleteFunc(wt.waits, func(_ intent.Command, w *waitState) bool { return now.Sub(w.lastQuery) > waitIdleTimeout })
 	if w := wt.waits[command]; w != nil {
 		return w
 	}
 	if len(wt.waits) >= maxWaits {
 		return nil
 	}
-	w := &waiting{responses: make(map[string]queryResponse)}
+	w := &waitState{responses: make(map[string]queryResponse)}
 	wt.waits[command] = w
 	return w
 }
 
-// takeReport keeps the report of another edge for the command that waits for it, unless that edge has responded to a later query.
-func (wt *waiter) takeReport(from string, r *queryResponse) {
+// storeReport saves another edge's report, unless that edge has already responded to a later query.
+func (wt *waiter) storeReport(from string, r *queryResponse) {
 	w := wt.waits[r.Command]
 	if w == nil {
 		return
