@@ -8,8 +8,11 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/locate"
 )
 
-// locator returns the function for [intent.View].Locate. While an endpoint is absent, it has the host names resolved that nobody has dialled
-// yet, because one of them may have replaced that endpoint.
+// locator returns the function for [intent.View].Locate, which tells a drain which addresses reach the same broker socket. Without a DNS
+// cache, it returns nil.
+//
+// An endpoint that has left its pool (is absent) may now be listed under a host name, as when localhost:1883 replaces 127.0.0.1:1883.
+// A drain has to cover both, so locator then resolves host names before they are dialled.
 func (p *Path) locator(upstreams []intent.Upstream) func() locate.Map {
 	names := p.config.Names
 	if names == nil {

@@ -35,29 +35,30 @@ const settleTime = time.Minute
 
 // Config is what a configuration says about maintenance, with the components that serve it.
 type Config struct {
-	Member, Shared bool          // As in [intent.View].
-	Over           time.Duration // drain.over
-	Names          *dial.Names   // Those of the diallers. It may be nil.
-	Upstreams      map[string]Upstream
-	Listeners      map[string]Listener
+	Member    bool          // The process is a member of gossip.
+	Shared    bool          // It also exchanges commands with other edges.
+	Over      time.Duration // The setting drain.over.
+	Names     *dial.Names   // The diallers' DNS cache, or nil.
+	Upstreams map[string]Upstream
+	Listeners map[string]Listener
 
-	NoDevices bool // See [intent.View].
+	NoDevices bool // All listeners are for gRPC.
 }
 
 // Upstream is an upstream of the configuration.
 type Upstream struct {
 	Pool           *balancer.Pool
 	Inventory      *discovery.Inventory
-	Sources        []string                     // As in [intent.Upstream].
+	Sources        []string                     // Where its endpoints come from.
 	Calls          func() iter.Seq[served.Conn] // It lists the gRPC calls that may never end. It is nil for other protocols.
 	Delivery       []*delivery.Check            // The checks that judge its nodes.
-	OtherService   bool                         // As in [intent.Upstream].
+	OtherService   bool                         // Its endpoints are known not to be brokers.
 	CloseOnDown    bool
 	MoveLive       bool
 	SharedSessions bool
-	// KeepsNoSessions tests an endpoint, and blocks meanwhile. It may be nil.
+	// KeepsNoSessions logs in at an endpoint, and reports whether it lacks persistent sessions. It blocks, and may be nil.
 	KeepsNoSessions func(ctx context.Context, address string) bool
-	// RebalanceRate is 0 without automatic rebalancing. Threshold is the percentage by which an endpoint may exceed its share.
+	// RebalanceRate is 0 without automatic rebalancing. Threshold is the percentage by which an endpoint may exceed its fair load.
 	RebalanceRate, Threshold int
 }
 
@@ -65,7 +66,7 @@ type Upstream struct {
 type Listener struct {
 	Proxy     *proxy.Listener
 	Addresses []string
-	Settings  *proxy.Settings // With the shares of the file.
+	Settings  *proxy.Settings // As in the configuration file, without manually set route shares.
 	Settable  map[string]int  // The indexes of the routes whose share can be set by hand, by upstream.
 }
 
@@ -74,9 +75,9 @@ type Path struct {
 	config           Config
 	removedPools     []*balancer.Pool
 	removedListeners []*proxy.Listener
-	shares           map[string][]route.Share // Those that the listeners have, by name.
+	routeShares      map[string][]route.Share // Each route's current percentage of the clients, by listener name.
 	sessionTests     map[intent.Place]*sessionTest
-	routes           uint64          // Counts the changes of routes.
+	routesVersion    uint64          // Counts the changes of routes.
 	otherServices    map[string]bool // [Upstream].OtherService by name, also of removed upstreams.
 	host             locate.Host
 }
@@ -100,7 +101,7 @@ func (p *Path) Configure(c Config) {
 	}
 	p.otherServices = otherServices
 	p.config = c
-	p.shares = make(map[string][]route.Share)
+	p.routeShares = make(map[string][]route.Share)
 	p.sessionTests = make(map[intent.Place]*sessionTest)
 	p.SetRemoved(pools, listeners)
 }
@@ -136,22 +137,23 @@ func Connected(pool *balancer.Pool) []balancer.EndpointStatus {
 	return append(slices.DeleteFunc(pool.Status().Endpoints, func(e balancer.EndpointStatus) bool { return e.Connections == 0 }), pool.Absent()...)
 }
 
-// endpoints returns the endpoints of the pool, followed by those that have left it but are only unready or still have connections.
+// endpoints returns the endpoints of the pool, followed by the absent ones. These are outside the pool, but discovery lists them as
+// unready, or they still have connections. Failing means that an endpoint fails a check, and Down that its clients must therefore leave.
 func (u Upstream) endpoints() (all []intent.Endpoint) {
-	var down []string
+	var toEmpty []string
 	if u.CloseOnDown {
-		down = u.Pool.Down()
+		toEmpty = u.Pool.Down()
 	}
 	describe := func(status balancer.EndpointStatus, discovered discovery.Status) intent.Endpoint {
 		return u.withDelivery(status, intent.Endpoint{
 			Address: status.Address, Name: status.Name, Node: status.Node, Source: status.Source,
-			Connections: int(status.Connections), Down: slices.Contains(down, status.Address),
+			Connections: int(status.Connections), Down: slices.Contains(toEmpty, status.Address),
 			Pod: discovered.UID, Discovery: discovered.Presence,
 		})
 	}
 	for _, status := range u.Pool.Status().Endpoints {
 		e := describe(status, u.Inventory.MemberStatus(status.Address))
-		e.Failing = !status.Up && !status.Refusing
+		e.Failing = !status.Up && !status.Refusing // A full node refuses new clients, but still runs.
 		all = append(all, e)
 	}
 	for _, absent := range u.Inventory.Absent() {
@@ -162,7 +164,7 @@ func (u Upstream) endpoints() (all []intent.Endpoint) {
 	return all
 }
 
-// withDelivery adds the results of the delivery checks to an endpoint. One check suffices for each of the findings.
+// withDelivery adds the results of the delivery checks to an endpoint. A flag is set if any check reports it.
 func (u Upstream) withDelivery(s balancer.EndpointStatus, e intent.Endpoint) intent.Endpoint {
 	for _, check := range u.Delivery {
 		outside, evict := check.Result().Outside(s.Node, s.Address)
@@ -189,27 +191,27 @@ func (l Listener) shareRoutes() (routes []intent.ShareRoute) {
 	return routes
 }
 
-// Apply puts the drains and shares of a state in force.
-func (p *Path) Apply(s *intent.State) (routes uint64) {
+// Apply puts the drains and shares of a state in force. routesVersion grows whenever a listener is reconfigured.
+func (p *Path) Apply(s *intent.State) (routesVersion uint64) {
 	for _, u := range p.config.Upstreams {
-		drain(u.Pool, s.Drains)
+		setDrains(u.Pool, s.Drains)
 	}
 	for _, pool := range p.removedPools {
-		drain(pool, s.Drains)
+		setDrains(pool, s.Drains)
 	}
 	for _, l := range p.removedListeners {
 		successor := p.config.Listeners[s.RenamedListeners[l.Name()]].Proxy // It is nil unless the listener was renamed.
 		l.Retire(successor)
 	}
 	for name, l := range p.config.Listeners {
-		p.configureListener(name, l, l.shares(name, s))
+		p.configureListener(name, l, l.routeSharesIn(name, s))
 	}
-	return p.routes
+	return p.routesVersion
 }
 
-// configureListener gives a listener its settings with these shares, unless it has them already. Nil means the shares of the file.
+// configureListener gives a listener its settings with these shares, unless it has them already. Nil means the configured shares.
 func (p *Path) configureListener(name string, l Listener, shares []route.Share) {
-	before, configured := p.shares[name]
+	before, configured := p.routeShares[name]
 	if configured && slices.Equal(shares, before) {
 		return
 	}
@@ -218,20 +220,20 @@ func (p *Path) configureListener(name string, l Listener, shares []route.Share) 
 		settings.Routes = settings.Routes.WithShares(shares)
 	}
 	l.Proxy.Configure(&settings)
-	p.shares[name] = shares
-	p.routes++
+	p.routeShares[name] = shares
+	p.routesVersion++
 }
 
-// drain tells a pool which of its endpoints are drained, including those that it gets later.
-func drain(pool *balancer.Pool, drains *intent.Drains) {
+// setDrains tells a pool which of its endpoints are drained, including those that it gets later.
+func setDrains(pool *balancer.Pool, drains *intent.Drains) {
 	pool.SetDrains(func(address, name, node string) (string, bool) {
 		d, drained := drains.Of(intent.Subject{Place: intent.Place{Upstream: pool.Name(), Address: address}, Name: name, Node: node})
 		return d.Reason, drained
 	})
 }
 
-// shares returns the shares of all routes, or nil if they are those of the file.
-func (l Listener) shares(name string, s *intent.State) (shares []route.Share) {
+// routeSharesIn returns the shares of all routes, or nil if none was set manually.
+func (l Listener) routeSharesIn(name string, s *intent.State) (shares []route.Share) {
 	for upstream, i := range l.Settable {
 		set, found := s.Shares[intent.Route{Listener: name, Upstream: upstream}]
 		if !found {
@@ -273,7 +275,7 @@ func (p *Path) Conns() iter.Seq[served.Conn] {
 	}
 }
 
-// CRLVersion returns the sum of the versions of all listeners' CRLs.
+// CRLVersion returns a number that grows whenever a listener loads a new CRL. A new configuration may also lower it.
 func (p *Path) CRLVersion() (sum uint64) {
 	for _, l := range p.config.Listeners {
 		if store := l.Settings.Certificates; store != nil {
@@ -292,7 +294,7 @@ func (p *Path) Takes(upstream string) bool {
 // MovesLive reports whether an upstream is configured to move its clients live.
 func (p *Path) MovesLive(upstream string) bool { return p.config.Upstreams[upstream].MoveLive }
 
-// Offers reports whether an endpoint works and gets new clients. It also returns its node, or else its name, or else its address.
+// Offers reports whether an endpoint is in service: up and not draining. name is its node's name, or else its own name or address.
 func (p *Path) Offers(place intent.Place) (name string, offered bool) {
 	u, found := p.config.Upstreams[place.Upstream]
 	if !found {
@@ -306,8 +308,8 @@ func (p *Path) Offers(place intent.Place) (name string, offered bool) {
 	return place.Address, false
 }
 
-// Surplus returns by how many connections the endpoints of an upstream exceed their fair share. With applyThreshold, the upstream's threshold is tolerated.
-// Automatic rebalancing gets no surplus until the endpoints have been stable for settleTime.
+// Surplus returns by how many connections the endpoints of an upstream exceed their fair share. With applyThreshold, the upstream's
+// threshold is tolerated. An upstream with automatic rebalancing has no surplus until its endpoints have been stable for settleTime.
 func (p *Path) Surplus(upstream string, applyThreshold bool) (surplus map[string]int, waitsFor string) {
 	u, found := p.config.Upstreams[upstream]
 	if !found {

@@ -10,8 +10,8 @@ import (
 const (
 	// sessionTestTimeout is shorter than the time for which --wait tolerates an incomplete report.
 	sessionTestTimeout = 2 * time.Second
-	// sessionTestMemory is how long the result of a test is used.
-	sessionTestMemory = 10 * time.Minute
+	// sessionTestTTL is how long the result of a test is used.
+	sessionTestTTL = 10 * time.Minute
 )
 
 // sessionTest finds out whether an endpoint keeps sessions at all.
@@ -21,7 +21,7 @@ type sessionTest struct {
 	keepsNone bool // The result. It is valid once done is closed.
 }
 
-// SharesSessions reports whether the endpoints of an upstream are to find each other's sessions. A removed upstream has the default.
+// SharesSessions reports whether an upstream's endpoints should find each other's sessions. It is true for a removed upstream.
 func (p *Path) SharesSessions(upstream string) bool {
 	u, found := p.config.Upstreams[upstream]
 	return !found || u.SharedSessions
@@ -34,7 +34,7 @@ func (p *Path) KeepsSessions(place intent.Place) (keeps, known bool) {
 		return true, true
 	}
 	test := p.sessionTests[place]
-	hasRecentTest := test != nil && time.Since(test.began) <= sessionTestMemory
+	hasRecentTest := test != nil && time.Since(test.began) <= sessionTestTTL
 	if !hasRecentTest {
 		test = &sessionTest{began: time.Now(), done: make(chan struct{})}
 		p.sessionTests[place] = test
