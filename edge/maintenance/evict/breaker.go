@@ -8,9 +8,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// breaker is a circuit breaker for one [fault]. It records the outcomes of evicted clients, and is open while they show the fault. The
-// guard then pauses the eviction, and only an occasional client is evicted, as a trial. The state is not stored but derived from the
-// history, so any success can close the breaker, whether or not it was a trial. It is safe for concurrent use.
+// breaker is a circuit breaker for one [fault]: refused logins, missing sessions or failed live moves. It records the outcomes of evicted
+// clients, and is open while they show the fault. The eviction then pauses, and only an occasional client is evicted, as a trial. The state
+// is derived from the history, so any success can close the breaker, whether or not it was a trial. It is safe for concurrent use.
 type breaker struct {
 	fault fault
 
@@ -19,10 +19,10 @@ type breaker struct {
 	failingSince time.Time // When the history began to show failures.
 	trials       trialSchedule
 
-	// These matter only for failsMoves, where they decide whether a client that cannot move live should reconnect instead.
-	refusals     refusalBudget
-	lastRecovery time.Time // When an attempt last succeeded while the breaker was open.
-	lastRenewal  time.Time // See [breaker.recordRenewal].
+	// These matter only for failedMovesFault, where they decide whether a client that cannot move live should reconnect instead.
+	refusals     refusalBudget // How many refusals may be blamed on the clients. Each successful login adds a few.
+	lastRecovery time.Time     // When an attempt last succeeded while the breaker was open.
+	lastRenewal  time.Time     // See [breaker.recordRenewal].
 }
 
 func (b *breaker) isOpen(now time.Time) bool { return b.whyOpen(now) != "" }
@@ -42,7 +42,7 @@ func (b *breaker) whyOpenLocked(now time.Time) string {
 	return b.history.faultReason(policy.threshold)
 }
 
-// failingEndpoints returns the endpoints that keep a breaker for lacksSessions open.
+// failingEndpoints returns the endpoints that keep a breaker for missingSessionsFault open.
 func (b *breaker) failingEndpoints() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -82,10 +82,10 @@ func (b *breaker) recordSuccessLocked(o outcome, now time.Time) {
 	b.history.addSuccess(o) // This comes last, because it may close the breaker.
 }
 
-// recordInconclusive notes an attempt that does not belong in the history, and only affects the time of the next trial. failed is set if a
-// refused client was refused again. That shows as much as a failed trial, so it postpones the next one. Otherwise the attempt has shown
-// nothing about the fault, as when it is unknown whether a client has found its session.
-func (b *breaker) recordInconclusive(failed bool, now time.Time) {
+// rescheduleTrial sets the time of the next trial after an attempt that stays out of the history.
+//   - If failed is set, a client that already counts as refused was refused again. That postpones the trial.
+//   - Otherwise the attempt says nothing about the fault, as when it is unknown whether a client has found its session.
+func (b *breaker) rescheduleTrial(failed bool, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.history.isFailing() {
@@ -93,17 +93,17 @@ func (b *breaker) recordInconclusive(failed bool, now time.Time) {
 	}
 }
 
-// recordOtherLogin notes a successful login of the kind that this breaker does not watch: a reconnect for failsMoves, or a live move for
-// refusesLogins. It shows that authentication works, so earlier refusals stop counting as consecutive. Other failures still count.
-func (b *breaker) recordOtherLogin(began time.Time) {
+// recordAuthWorks notes a successful login of the kind that this breaker does not watch: a reconnect for failedMovesFault, or a live move
+// for refusedLoginsFault. Earlier refusals stop counting as consecutive. Other failures still count.
+func (b *breaker) recordAuthWorks(began time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.creditLoginLocked(began)
 	b.history.dropFailures(func(f outcome) bool { return f.reason == served.Refused && !f.began.After(began) })
 }
 
-// creditLoginLocked adds a successful login to the refusal budget. If the breaker is open, what earlier logins have added is discarded
-// first. Otherwise a single login during an outage would let all of that be spent on blaming the clients that the outage has refused.
+// creditLoginLocked adds a successful login to the refusal budget. An open breaker first discards the budget that was saved up. Otherwise
+// one login during an outage would let [breaker.blameClient] blame many refused clients, which would then be disconnected.
 func (b *breaker) creditLoginLocked(began time.Time) {
 	if b.whyOpenLocked(began) != "" {
 		b.refusals.discard()
@@ -111,8 +111,8 @@ func (b *breaker) creditLoginLocked(began time.Time) {
 	b.refusals.addLogin(began)
 }
 
-// recordRenewal notes a renewal: a client whose live move was rejected has reconnected and was accepted. A live move repeats the client's
-// old CONNECT, so this suggests that only its credentials were out of date, as when tokens have expired. A pause would not help such
+// recordRenewal notes that a client has reconnected successfully after its live move was rejected (login refused or session missing).
+// A live move repeats the client's old CONNECT, so the client has probably renewed expired credentials. A pause would not help such
 // clients, so the breaker closes.
 func (b *breaker) recordRenewal(began time.Time) {
 	b.mu.Lock()
@@ -127,22 +127,23 @@ func (b *breaker) recordRenewal(began time.Time) {
 func (b *breaker) mayNeedRenewal(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	recoveredLately := now.Sub(b.lastRecovery) < firstRetry
+	recoveredLately := now.Sub(b.lastRecovery) < minRetryDelay
 	stillRejects := isRejection(b.whyOpenLocked(now)) && !recoveredLately
 	renewedLately := now.Sub(b.lastRenewal) < trialInterval
 	return stillRejects && (renewedLately || now.Sub(b.failingSince) >= reconnectTrialAfter)
 }
 
-// blameClient reports whether a failed live move is the client's own problem, because another client has succeeded since. A blamed client's
-// further failures do not count towards the fault, and it has to reconnect if they persist. Blaming a refusal spends part of the
-// [refusalBudget]. Any other failure must have begun after the latest recovery, or else the fault explains it.
+// blameClient reports whether the failed live move f is the client's own problem, because another client has succeeded after f began.
+// A blamed client's further failures do not count towards the fault, and it has to reconnect if they continue.
 func (b *breaker) blameClient(f outcome) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if f.reason == served.Refused {
-		return b.refusals.take(f.began)
+		return b.refusals.take(f.began) // This also requires a later successful login.
 	}
-	return f.began.After(b.lastRecovery) && !f.began.After(b.history.lastSuccess)
+	explainedByOutage := !f.began.After(b.lastRecovery)
+	otherSucceededSince := !f.began.After(b.history.lastSuccess)
+	return !explainedByOutage && otherSucceededSince
 }
 
 // takeTrial reports whether a trial is due. If so, it counts as begun.
@@ -152,7 +153,7 @@ func (b *breaker) takeTrial(now time.Time) bool {
 	return b.trials.take(b.fault.policy(), now)
 }
 
-// dropFailures forgets the consecutive failures that no longer matter. obsolete is called without the lock, so it may use the data path.
+// dropFailures forgets the consecutive failures that no longer matter. obsolete is called without the lock, so it may call [DataPath].
 func (b *breaker) dropFailures(obsolete func(outcome) bool) {
 	dropped := slices.DeleteFunc(b.consecutiveFailures(), func(f outcome) bool { return !obsolete(f) })
 	b.mu.Lock()

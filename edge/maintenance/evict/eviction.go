@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// A goal that is not met although its queue is empty has connections that were still being set up, or that are slow to close. They are searched for at
-	// intervals between these two.
+	// A goal can be unmet although its queues are empty, because connections were still being set up or are slow to close. The scan for
+	// them is repeated with a backoff from minRescan to maxRescan.
 	minRescan = time.Second
 	maxRescan = 16 * time.Second
 	// pausedRescan is how often the queue of a paused eviction is renewed, because its clients may leave by themselves.
@@ -21,12 +21,12 @@ const (
 // Progress is how far an eviction is. Its JSON is part of the handover state.
 type Progress struct {
 	Began     time.Time     `json:"began"`
-	Over      time.Duration `json:"over"`
+	Over      time.Duration `json:"over"`               // The planned duration: Goal.Time when it began.
 	Remaining time.Duration `json:"remaining"`          // It stands still during a pause.
-	Overtime  time.Duration `json:"overtime,omitempty"` // Since Remaining has reached 0, without pauses.
+	Overtime  time.Duration `json:"overtime,omitempty"` // The unpaused time since Remaining reached 0.
 	Closed    int           `json:"closed"`
-	Results   LiveStats     `json:"live,omitzero"` // The results of its live moves.
-	Rounds    rounds        `json:"rounds,omitzero"`
+	Results   LiveStats     `json:"live,omitzero"`   // The results of its live moves.
+	Rounds    rounds        `json:"rounds,omitzero"` // A rebalance evicts in rounds, with pauses between them.
 }
 
 // Status describes an eviction.
@@ -34,47 +34,48 @@ type Status struct {
 	Goal
 	Progress
 	Queued   int      // Connections that wait for their turn.
-	Assigned int      // Closed connections whose client id came from their endpoint.
+	Assigned int      // Closed connections with a broker-assigned client id. They may evade a ban of that id.
 	Paused   string   // Why it is paused, or "".
 	Waiting  []string // The upstreams for which it is paused.
 	WaitsFor string   // Why it takes longer than its time although it is not paused, or "".
 	Losing   bool     // It is paused because sessions are being lost.
-	Done     bool     // A share or a rebalance needs nothing more. The other goals end when the state does not have them any more.
+	Done     bool     // A reroute or a rebalance has finished. Other evictions run until the caller drops their goal.
 }
 
-// eviction is the work on one goal.
+// eviction is the work on one [Goal]. A scan finds the connections that have to leave, and puts them in one paced queue for each
+// destination upstream. [Reconciler.guard] pauses a queue while its clients would have nowhere to go.
 type eviction struct {
 	goal Goal
 	Progress
-	lanes    []*lane
-	sample   *sample // Nil unless it pauses for lost sessions.
-	losing   string  // Why the sample pauses it, or "".
-	paused   string  // Why the whole eviction is paused, or "".
-	assigned int
-	done     bool
+	queues            []*queue
+	sessionMonitor    *sessionMonitor // Nil if lost sessions cannot pause the eviction.
+	sessionLossReason string          // Why lost sessions pause it, or "".
+	paused            string          // Why the whole eviction is paused, or "".
+	assigned          int
+	done              bool
 
 	moveTimes [4]time.Duration // How long its latest live moves have taken, the newest first.
 
-	stale     bool          // The queues may lack connections.
-	scanned   time.Time     // Zero before the first scan.
-	seen      int           // The goal's number of connections at that time.
-	unsettled bool          // That scan met connections that were older than the goal and had no endpoint yet.
-	backoff   time.Duration // The time until the next scan for connections that the previous one has not found.
+	queuesOutdated bool          // The queues may lack connections.
+	lastScan       time.Time     // Zero before the first scan.
+	connsAtScan    int           // The goal's number of connections at that time.
+	awaitsSetup    bool          // That scan met connections that were older than the goal and had no endpoint yet.
+	scanBackoff    time.Duration // The time until the next scan for missed connections.
 
 	surplus map[string]int // During a rebalance, by how many connections each endpoint exceeds its fair share.
 }
 
 func (e *eviction) queued() (n int) {
-	for _, l := range e.lanes {
-		n += l.size()
+	for _, q := range e.queues {
+		n += q.size()
 	}
 	return n
 }
 
-// laneTo returns the lane to an upstream, or nil if no connection is queued for it.
-func (e *eviction) laneTo(destination string) *lane {
-	if i := slices.IndexFunc(e.lanes, func(l *lane) bool { return l.destination == destination }); i >= 0 {
-		return e.lanes[i]
+// queueTo returns the queue to an upstream, or nil if no connection is queued for it.
+func (e *eviction) queueTo(destination string) *queue {
+	if i := slices.IndexFunc(e.queues, func(q *queue) bool { return q.destination == destination }); i >= 0 {
+		return e.queues[i]
 	}
 	return nil
 }
@@ -85,37 +86,39 @@ func (e *eviction) hasTimeToMove(delay time.Duration) bool {
 	if !e.goal.hasDeadline() {
 		return true
 	}
-	untilDeadline := e.Remaining + e.goal.Overtime - e.Overtime
+	overtimeAllowed, overtimeUsed := e.goal.Overtime, e.Overtime
+	untilDeadline := e.Remaining + overtimeAllowed - overtimeUsed
 	needed := max(slices.Min(e.moveTimes[:]), minMoveTime)
 	return untilDeadline-delay > needed
 }
 
-// noteMoveTime remembers how long a live move has taken, and forgets the oldest time.
-func (e *eviction) noteMoveTime(took time.Duration) {
+func (e *eviction) recordMoveTime(took time.Duration) {
 	copy(e.moveTimes[1:], e.moveTimes[:])
 	e.moveTimes[0] = took
 }
 
-// isPastDeadline reports whether an eviction has used up both its time and its overtime.
+// isPastDeadline reports whether an eviction has used up both Goal.Time and Goal.Overtime. Only an eviction from a node that is about to
+// stop has a deadline.
 func (e *eviction) isPastDeadline() bool {
 	return e.goal.hasDeadline() && e.Overtime >= e.goal.Overtime
 }
 
-// sampleFor returns the sample to which the clients that go to an upstream belong, or nil.
-func (e *eviction) sampleFor(destination string) *sample {
+// monitorFor returns the session monitor for the clients that go to an upstream, or nil. Goal.Cluster names the only upstream in which
+// they are expected to find their sessions.
+func (e *eviction) monitorFor(destination string) *sessionMonitor {
 	if destination != e.goal.Cluster {
 		return nil
 	}
-	return e.sample
+	return e.sessionMonitor
 }
 
-// elapse lets time pass for everything that is not paused. An eviction with lanes has as much time left as its slowest lane.
+// elapse advances the schedule of everything that is not paused by d. An eviction with queues has as much time left as its slowest queue.
 func (e *eviction) elapse(d time.Duration) {
 	if e.goal.hasDeadline() && !e.standsStill() {
 		e.Overtime += max(d-e.Remaining, 0)
 	}
-	if len(e.lanes) > 0 {
-		e.elapseLanes(d)
+	if len(e.queues) > 0 {
+		e.elapseQueues(d)
 		return
 	}
 	if e.paused == "" {
@@ -124,46 +127,46 @@ func (e *eviction) elapse(d time.Duration) {
 	}
 }
 
-func (e *eviction) elapseLanes(d time.Duration) {
+func (e *eviction) elapseQueues(d time.Duration) {
 	e.Remaining = 0
-	for _, l := range e.lanes {
-		// A lane that has had to wait for its live moves does not catch up, which would be faster than the operator has asked for.
-		delayed := len(l.waiting) > 0 && !e.goal.hasDeadline()
-		if l.paused == "" && !delayed {
-			l.wait -= d
+	for _, q := range e.queues {
+		// A queue that has had to wait for its live moves does not catch up, which would be faster than the operator has asked for.
+		delayed := len(q.waiting) > 0 && !e.goal.hasDeadline()
+		if q.paused == "" && !delayed {
+			q.untilTurn -= d
 		}
-		e.Remaining = max(e.Remaining, l.remaining())
+		e.Remaining = max(e.Remaining, q.timeLeft())
 	}
 }
 
-// standsStill reports whether all lanes of an eviction are paused or, if it has none, whether the eviction itself is.
+// standsStill reports whether all queues of an eviction are paused or, if it has none, whether the eviction itself is.
 func (e *eviction) standsStill() bool {
-	if len(e.lanes) == 0 {
+	if len(e.queues) == 0 {
 		return e.paused != ""
 	}
 	return !e.running()
 }
 
-// running reports whether a lane is closing connections.
+// running reports whether a queue is closing connections.
 func (e *eviction) running() bool {
-	return slices.ContainsFunc(e.lanes, func(l *lane) bool { return l.paused == "" })
+	return slices.ContainsFunc(e.queues, func(q *queue) bool { return q.paused == "" })
 }
 
-// mayScanDuringUpgrade reports whether the connections of a goal are searched for although this process sees only some of them. That is so for
-// the first scan, and for the goals that the guard may let go on.
+// mayScanDuringUpgrade reports whether to scan while the connections are split between two processes. The guard pauses most evictions
+// then, so only those that it may let continue get more than their first scan.
 func (e *eviction) mayScanDuringUpgrade() bool {
-	isFirstScan := e.scanned.IsZero()
+	isFirstScan := e.lastScan.IsZero()
 	return isFirstScan || e.goal.unconditional() || e.goal.ByHand
 }
 
-// needsScan reports whether the connections of a goal other than a rebalance have to be searched for now.
+// needsScan reports whether a scan is due. It does not apply to rebalances.
 func (e *eviction) needsScan(now time.Time) bool {
-	if e.stale {
+	if e.queuesOutdated {
 		return true
 	}
-	sinceScan := now.Sub(e.scanned)
-	hasQueue := len(e.lanes) > 0
-	gotNewClients := e.goal.Connections > e.seen // A failing endpoint gets new clients while there is no other.
+	sinceScan := now.Sub(e.lastScan)
+	hasQueue := len(e.queues) > 0
+	gotNewClients := e.goal.Connections > e.connsAtScan // A failing endpoint gets new clients while there is no other.
 	switch {
 	case hasQueue && !e.running():
 		return sinceScan >= pausedRescan
@@ -172,53 +175,53 @@ func (e *eviction) needsScan(now time.Time) bool {
 	case hasQueue:
 		return e.hasOnlyRetries() && sinceScan >= pausedRescan
 	}
-	mayHaveMissedSome := e.goal.Connections > 0 || e.unsettled
-	return mayHaveMissedSome && sinceScan >= e.backoff
+	mayHaveMissedSome := e.goal.Connections > 0 || e.awaitsSetup
+	return mayHaveMissedSome && sinceScan >= e.scanBackoff
 }
 
 // hasOnlyRetries reports whether all queued connections wait for the next attempt after a failed live move.
 func (e *eviction) hasOnlyRetries() bool {
-	return !slices.ContainsFunc(e.lanes, func(l *lane) bool { return l.size() > len(l.retries) })
+	return !slices.ContainsFunc(e.queues, func(q *queue) bool { return q.size() > len(q.retries) })
 }
 
 // hasNothingLeft reports whether nothing is queued, and the latest scan is known to have missed no connection.
 func (e *eviction) hasNothingLeft() bool {
-	scanIsComplete := !e.unsettled && !e.stale
-	return len(e.lanes) == 0 && scanIsComplete
+	scanIsComplete := !e.awaitsSetup && !e.queuesOutdated
+	return len(e.queues) == 0 && scanIsComplete
 }
 
-// refill replaces the queues by the connections that a scan has found, by destination. Each lane keeps the time that it has left.
+// refill replaces the queues by the connections that a scan has found, by destination. Each queue keeps the time that it has left.
 func (e *eviction) refill(found map[string][]served.Conn, now time.Time) {
-	var lanes []*lane
-	for destination, queue := range found {
-		l := &lane{destination: destination, queue: queue}
+	var queues []*queue
+	for destination, conns := range found {
+		q := &queue{destination: destination, pending: conns}
 		remaining := e.Remaining
-		if before := e.laneTo(destination); before != nil {
-			l.wait = before.wait
-			remaining = before.remaining()
+		if before := e.queueTo(destination); before != nil {
+			q.untilTurn = before.untilTurn
+			remaining = before.timeLeft()
 		}
-		l.spread(remaining)
-		lanes = append(lanes, l)
+		q.spreadOver(remaining)
+		queues = append(queues, q)
 	}
-	slices.SortFunc(lanes, func(a, b *lane) int { return strings.Compare(a.destination, b.destination) })
-	e.lanes = lanes
+	slices.SortFunc(queues, func(a, b *queue) int { return strings.Compare(a.destination, b.destination) })
+	e.queues = queues
 	if len(found) > 0 {
-		e.backoff = minRescan
+		e.scanBackoff = minRescan
 	} else {
 		e.extendBackoff(minRescan, maxRescan)
 	}
-	e.stale = false
-	e.scanned = now
-	e.seen = e.goal.Connections
+	e.queuesOutdated = false
+	e.lastScan = now
+	e.connsAtScan = e.goal.Connections
 }
 
 // extendBackoff doubles the time until the next scan, within bounds.
 func (e *eviction) extendBackoff(shortest, longest time.Duration) {
-	e.backoff = min(max(2*e.backoff, shortest), longest)
+	e.scanBackoff = min(max(2*e.scanBackoff, shortest), longest)
 }
 
-// waitsForSetup reports whether a reroute has to wait for a connection that is still being set up. One that was accepted before the share
-// changed may end up in the old upstream, and no counter of a pool would show that.
+// waitsForSetup reports whether a reroute has to wait for a connection that is still being set up. A connection accepted before the
+// route's share changed may end up in the old upstream, and no counter of a pool would show that.
 func (e *eviction) waitsForSetup(info *served.Info) bool {
 	if e.goal.Reason != reason.Rerouted || info.State != served.Connecting {
 		return false
@@ -229,13 +232,13 @@ func (e *eviction) waitsForSetup(info *served.Info) bool {
 
 func (e *eviction) status() Status {
 	s := Status{Goal: e.goal, Progress: e.Progress, Queued: e.queued(), Assigned: e.assigned, Paused: e.paused, Done: e.done}
-	for _, l := range e.lanes {
-		if l.paused == "" {
+	for _, q := range e.queues {
+		if q.paused == "" {
 			continue
 		}
-		s.Paused = l.paused
-		s.Waiting = append(s.Waiting, l.destination)
-		if l.paused == e.losing {
+		s.Paused = q.paused
+		s.Waiting = append(s.Waiting, q.destination)
+		if q.paused == e.sessionLossReason {
 			s.Losing = true
 		}
 	}

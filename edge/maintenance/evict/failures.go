@@ -6,72 +6,78 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// A client whose live move has failed while its connection is intact is tried again later. It reconnects only if the failure persists and
-// is its own. During a fault, a reconnect would fare no better.
+// A client whose live move has failed while its connection is intact is tried again later. It has to reconnect if it keeps failing
+// while other clients move. If they all fail, the upstream's circuit breaker pauses the eviction instead, because a reconnect would fare no
+// better.
 
 const (
-	// The pause before the next attempt doubles from firstRetry to lastRetry. That gives four attempts in the first minute. At three nodes
-	// each, they stay below the 15 CONNECTs a minute at which EMQX's flapping detection bans a client by default.
-	firstRetry = 5 * time.Second
-	lastRetry  = time.Minute
-	// maxFailing is how long a client may fail while others move.
-	maxFailing = 3 * time.Minute
-	// maxRejections is how often in a row the nodes may reject it meanwhile, which takes 15 s.
+	// The retry delay doubles from minRetryDelay to maxRetryDelay, which gives four attempts in the first minute. Even if each tries three
+	// nodes, that stays below the 15 CONNECTs a minute at which EMQX's flapping detection bans a client by default.
+	minRetryDelay = 5 * time.Second
+	maxRetryDelay = time.Minute
+	// maxFailingTime is how long a client may fail while others move.
+	maxFailingTime = 3 * time.Minute
+	// maxRejections is how often in a row the nodes may reject a client while others move. Three attempts take 15 s.
 	maxRejections = 3
 )
 
-// failure is a client that has stayed where it was.
+// failure is the retry state of a client whose live move has failed.
 type failure struct {
-	outcome       // Of its latest attempt.
+	outcome       // Its latest attempt.
 	conn          served.Conn
-	since         time.Time     // Its first failure. It is zero after [Reconciler.forgetMoves].
-	retry         time.Time     // When it may be tried again.
-	pause         time.Duration // From its latest failure to retry.
+	since         time.Time // Its first failure. It is zero after [Reconciler.resetMovesIfIdle].
+	nextAttempt   time.Time
+	backoff       time.Duration // The time from its latest failure to nextAttempt.
 	rejections    int           // How often in a row it was rejected.
-	own           bool          // It has failed both before and after another client's success, so it says nothing about the nodes.
-	mustReconnect bool          // It gets no further attempt, and is closed at its next turn.
+	blamed        bool          // It failed both before and after another client's success, so the nodes are not the cause.
+	mustReconnect bool          // It gets no further attempt, and is closed instead.
 }
 
-// isRejection reports whether nodes have responded to the client's CONNECT and not taken it. Waiting is unlikely to change that.
+// isRejection reports whether the nodes have answered a live move's CONNECT, but have refused the login or lacked the session. Waiting
+// rarely changes that.
 func isRejection(reason string) bool {
 	return reason == served.Refused || reason == served.SessionMissing
 }
 
-// noteFailure notes an attempt after which the client has stayed. It is no failure of the client if this process has begun too many moves at
-// once, or if the client's previous attempt still had the connection. queued is how many other clients its lane has.
-func (m *liveMoves) noteFailure(a *attempt, moves *breaker, queued int, now time.Time) {
+// recordFailure schedules a client's next attempt, or decides that it must reconnect. queued is how many other clients its queue has.
+func (m *liveMoves) recordFailure(a *attempt, moveBreaker *breaker, queued int, now time.Time) {
+	// If this process has begun too many moves at once, lower the limit instead of counting a failure. A paced eviction with a deadline
+	// would ignore that limit.
 	tooManyAtOnce := a.result.Reason == served.LocalLimit && len(m.inFlight) > 0
 	if tooManyAtOnce && !a.eviction.goal.hasDeadline() {
 		m.window.shrinkTo(len(m.inFlight))
 		return
 	}
 	before := m.failed[a.id.hash()]
-	previousAttemptLingers := a.result.Reason == served.Busy && now.Sub(before.since) < maxFailing
-	if previousAttemptLingers {
-		before.retry = now.Add(firstRetry)
+	busyWithPreviousAttempt := a.result.Reason == served.Busy && now.Sub(before.since) < maxFailingTime
+	if busyWithPreviousAttempt {
+		before.nextAttempt = now.Add(minRetryDelay)
 		m.failed[a.id.hash()] = before
 		return
 	}
-	f := before.next(a, moves, now)
-	if !f.own {
-		moves.record(f.outcome, now)
+	f := before.next(a, moveBreaker, now)
+	if !f.blamed {
+		moveBreaker.record(f.outcome, now)
 	}
-	rejectionsPass := now.Sub(m.relented[a.from.Upstream]) < maxFailing
-	persists := now.Sub(f.since) >= maxFailing || f.rejections >= maxRejections && !rejectionsPass
-	tooFewToShowFault := 1+queued+len(m.inFlight) < minFailures
-	f.mustReconnect = persists && (f.own || tooFewToShowFault) && !moves.isOpen(now)
+	// Waiting may help after all if the upstream has lately accepted another client that it had rejected.
+	rejectionsAreTemporary := now.Sub(m.movedAfterRejection[a.from.Upstream]) < maxFailingTime
+	rejectedTooOften := f.rejections >= maxRejections && !rejectionsAreTemporary
+	failingTooLong := now.Sub(f.since) >= maxFailingTime
+	outOfRetries := failingTooLong || rejectedTooOften
+	tooFewToOpenBreaker := 1+queued+len(m.inFlight) < minFailures
+	f.mustReconnect = outOfRetries && (f.blamed || tooFewToOpenBreaker) && !moveBreaker.isOpen(now)
 	m.failed[a.id.hash()] = f
 }
 
 // next returns the state of a client after one more failure.
-func (f failure) next(a *attempt, moves *breaker, now time.Time) failure {
-	next := failure{outcome: a.outcome(), conn: a.conn, since: now, pause: firstRetry}
+func (f failure) next(a *attempt, moveBreaker *breaker, now time.Time) failure {
+	next := failure{outcome: a.outcome(), conn: a.conn, since: now, backoff: minRetryDelay}
 	if !f.since.IsZero() {
 		next.since = f.since
-		next.pause = min(2*f.pause, lastRetry)
-		next.own = f.own || moves.blameClient(f.outcome)
+		next.backoff = min(2*f.backoff, maxRetryDelay)
+		next.blamed = f.blamed || moveBreaker.blameClient(f.outcome)
 	}
-	next.retry = now.Add(next.pause)
+	next.nextAttempt = now.Add(next.backoff)
 	if isRejection(next.reason) {
 		next.rejections = f.rejections + 1
 	}
@@ -84,16 +90,17 @@ func (m *liveMoves) failureOf(c served.Conn) failure {
 	return m.failed[idOf(&info).hash()]
 }
 
-// hasLeft reports whether the client of a failure has gone by itself, as a dead one does.
-func (m *liveMoves) hasLeft(o outcome) bool {
+// hasDisconnected reports whether the client of a failed attempt has since gone by itself.
+func (m *liveMoves) hasDisconnected(o outcome) bool {
 	c := m.failed[o.client].conn
 	return c != nil && c.Info().State != served.Open
 }
 
-// giveUp makes a client that has failed reconnect at its next turn, as a trial.
-func (m *liveMoves) giveUp(c served.Conn) {
+// markForReconnect makes a failed client reconnect, to test whether the nodes accept a fresh login. It clears blamed, so that a refusal of
+// that login counts against the upstream.
+func (m *liveMoves) markForReconnect(c served.Conn) {
 	f := m.failureOf(c)
 	f.mustReconnect = true
-	f.own = false
+	f.blamed = false
 	m.failed[f.client] = f
 }

@@ -35,7 +35,7 @@ func TestIfNobodyCanMoveADrainPausesUntilSomebodyCan(t *testing.T) {
 		r.wantOpen("a:1", 100)
 		r.wantPaused(explain(cause))
 		r.onMove = accepted
-		r.run(lastRetry + 15*time.Second)
+		r.run(maxRetryDelay + 15*time.Second)
 		r.wantNoDisconnect(100)
 	})
 }
@@ -51,12 +51,12 @@ func TestAClientThatFailsForMinutesWhileOthersMoveReconnects(t *testing.T) {
 			}
 			return accepted(c)
 		}
-		r.run(maxFailing - time.Second)
+		r.run(maxFailingTime - time.Second)
 		r.wantOpen("a:1", 10)
 		if got := r.Evictions()[0].WaitsFor; !strings.Contains(got, "10 clients, because "+explain(cause)) {
 			t.Errorf("it waits for %q", got)
 		}
-		r.run(lastRetry + 15*time.Second)
+		r.run(maxRetryDelay + 15*time.Second)
 		r.wantResults(90, map[string]int{cause: 10})
 	})
 }
@@ -64,7 +64,7 @@ func TestAClientThatFailsForMinutesWhileOthersMoveReconnects(t *testing.T) {
 func TestAClientThatAllNodesRefuseReconnectsAfterThreeAttempts(t *testing.T) {
 	r := newLiveRig(t, 10*time.Second, refused)
 	c := r.connect("a:1", 1)[0]
-	r.run(3*firstRetry + time.Second)
+	r.run(3*minRetryDelay + time.Second)
 	if r.wantResults(0, map[string]int{served.Refused: 1}); c.attempts != maxRejections {
 		t.Errorf("after %d attempts the client was closed at %v", c.attempts, c.closedAt)
 	}
@@ -96,7 +96,7 @@ func TestALongOutageOfAuthenticationCostsOneTestClient(t *testing.T) {
 		}
 	}
 	r.onMove = accepted
-	r.run(lastRetry + 15*time.Second)
+	r.run(maxRetryDelay + 15*time.Second)
 	r.wantResults(199, map[string]int{served.Refused: 1})
 }
 
@@ -148,7 +148,7 @@ func TestAConnectionThatItsNodeHasClosedIsNeitherMovedNorAwaited(t *testing.T) {
 func stuckRig(t *testing.T) *rig {
 	r := newLiveRig(t, 100*time.Second, failsAs(served.Unreachable))
 	r.connect("a:1", 200)
-	r.run(maxFailing + time.Minute)
+	r.run(maxFailingTime + time.Minute)
 	r.wantPaused("no other node can be reached")
 	return r
 }
@@ -260,7 +260,7 @@ func TestIntermittentRefusalsDisconnectNobody(t *testing.T) {
 				return accepted(c)
 			}
 			r.connect("a:1", 200)
-			r.run(maxFailing)
+			r.run(maxFailingTime)
 			r.wantNoDisconnect(200)
 		})
 	}
@@ -276,6 +276,6 @@ func TestAClientThatFailedWhileOthersMovedStaysDuringALaterOutage(t *testing.T) 
 	r.run(10 * time.Minute)
 	r.wantOpen("a:1", 38)
 	r.onMove = accepted
-	r.run(2 * lastRetry)
+	r.run(2 * maxRetryDelay)
 	r.wantNoDisconnect(40)
 }

@@ -10,16 +10,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// withdrawalOvertime ends the live moves from a terminating pod. It is stopped 10 s after drain.over, and its clients need the rest to fetch
-// their sessions. An operator's drain has no deadline, because the operator stops the node only afterwards.
+// withdrawalOvertime is how long after drain.over the live moves from a terminating pod are aborted. The pod's preStop hook ends 10 s after
+// drain.over, which leaves its clients 4 s to reconnect and fetch their sessions. An operator's drain has no deadline, because the operator
+// stops the node only afterwards.
 const withdrawalOvertime = 6 * time.Second
 
 // BansGoal is the ID of the one goal for all bans.
 const BansGoal = "bans"
 
-// Goal is a set of connections that have to leave.
+// Goal is a set of connections that have to leave, such as those of a drained endpoint. The [Reconciler] runs one eviction for each goal,
+// and pauses it while evicting would harm the clients.
 type Goal struct {
-	// ID stays the same for as long as the goal exists, also in the next process. A goal with a new ID gets its whole time again.
+	// ID stays the same for as long as the goal exists, also in the next process. A new ID restarts the eviction's timer.
 	ID     string
 	Reason string        // As in the access log.
 	Time   time.Duration // How long the eviction is to take. It sets the pace, and live moves may need longer.
@@ -33,28 +35,28 @@ type Goal struct {
 	Live bool
 	// Overtime is how long after Time the live moves from Place are ended. It is 0 if they have no deadline.
 	Overtime time.Duration
-	// Cluster is the upstream whose other endpoints should find the sessions of the clients. It is empty if a pause would save no session, because
-	// the endpoint is about to stop.
+	// Cluster is the name of the upstream in which the evicted clients should find their sessions. The eviction may pause if they do not.
+	// An empty name turns that check off, as for an endpoint that is about to stop, where a pause would save no session.
 	Cluster string
 
-	Reroute   *intent.Reroute
-	Rebalance *intent.Rebalance
-	Kick      *intent.Kick
-	began     time.Time   // When its eviction began. A kick spares later connections.
-	bans      intent.Bans // For the goal [BansGoal].
-	crls      uint64      // The version of the CRLs, for the goal of [Revocations].
+	Reroute    *intent.Reroute
+	Rebalance  *intent.Rebalance
+	Kick       *intent.Kick
+	began      time.Time   // When its eviction began. A kick spares later connections.
+	bans       intent.Bans // For the goal [BansGoal].
+	crlVersion uint64      // The version of the CRLs, for the goal of [Revocations].
 }
 
-// Goals returns the goals of a state. over is the time of an eviction for which no command has given one.
-func Goals(s *intent.State, over time.Duration) (goals []Goal) {
+// Goals returns the goals of a state. defaultTime is the Time of a goal whose command gives none.
+func Goals(s *intent.State, defaultTime time.Duration) (goals []Goal) {
 	for _, endpoint := range s.Endpoints {
 		if endpoint.Connections > 0 {
-			goals = appendEndpointGoals(goals, s, endpoint, over)
+			goals = appendEndpointGoals(goals, s, endpoint, defaultTime)
 		}
 	}
 	for i, reroute := range s.Reroutes {
 		id := fmt.Sprint("share ", reroute.Listener, " ", reroute.Stamp)
-		goals = append(goals, forcedIf(reroute.Force, Goal{ID: id, Reason: reason.Rerouted, Time: over, Reroute: &s.Reroutes[i]}))
+		goals = append(goals, forcedIf(reroute.Force, Goal{ID: id, Reason: reason.Rerouted, Time: defaultTime, Reroute: &s.Reroutes[i]}))
 	}
 	for i, rebalance := range s.Rebalances {
 		id := fmt.Sprint("rebalance ", rebalance.Stamp, " ", rebalance.Upstream)
@@ -71,11 +73,11 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 	return goals
 }
 
-// appendEndpointGoals appends the goals that empty an endpoint. An operator's drain is one, unless it keeps the clients. An endpoint that is
-// withdrawn or down has one for that, whether it is drained or not.
-func appendEndpointGoals(goals []Goal, s *intent.State, e intent.EndpointState, over time.Duration) []Goal {
-	canHandOver := !e.Down && !e.Outside
-	g := Goal{Reason: reason.EndpointDrained, Time: over, Place: e.Place, Connections: e.Connections, Live: canHandOver}
+// appendEndpointGoals appends the goals that empty an endpoint. There can be two: one for an operator's drain, unless that keeps the
+// clients, and one because the endpoint is withdrawn by discovery or down.
+func appendEndpointGoals(goals []Goal, s *intent.State, e intent.EndpointState, defaultTime time.Duration) []Goal {
+	canMoveLive := !e.Down && !e.Outside
+	g := Goal{Reason: reason.EndpointDrained, Time: defaultTime, Place: e.Place, Connections: e.Connections, Live: canMoveLive}
 	if !e.Withdrawn {
 		g.Cluster = clusterOf(s, e)
 	}
@@ -102,8 +104,8 @@ func appendEndpointGoals(goals []Goal, s *intent.State, e intent.EndpointState, 
 	return append(goals, g)
 }
 
-// clusterOf returns the upstream of an endpoint. Connections keep the name of an upstream that was renamed, so for them it is the one that has the
-// endpoint now.
+// clusterOf returns the upstream of an endpoint. After a rename, old connections remain under the removed upstream's name. clusterOf then
+// returns the current upstream that has the same address.
 func clusterOf(s *intent.State, e intent.EndpointState) string {
 	if !e.Removed {
 		return e.Upstream
@@ -117,23 +119,23 @@ func clusterOf(s *intent.State, e intent.EndpointState) string {
 	return e.Upstream
 }
 
-// Revocations returns the goal of closing clients whose certificates are revoked. Their connections are searched for whenever the version of
-// the CRLs or the routes change.
+// Revocations returns the goal of closing clients whose certificates are revoked. Its eviction scans all connections whenever version,
+// the version of the CRLs, changes or a listener is reconfigured.
 func Revocations(version uint64) Goal {
-	return Goal{ID: "revocations", Reason: reason.Revoked, crls: version}
+	return Goal{ID: "revocations", Reason: reason.Revoked, crlVersion: version}
 }
 
-// Stopping returns the goals of a process that ends. It keeps those that an operator waits for, and those that keep clients out. If over is not
-// nil, all other clients leave over that time.
-func Stopping(goals []Goal, over *time.Duration) []Goal {
-	goals = slices.DeleteFunc(goals, func(g Goal) bool { return !g.ByHand && !g.keepsOut() })
+// Stopping filters the goals for a process that is shutting down. It keeps operators' drains, kicks, bans and revocations. Unless closeTime
+// is nil, it adds a goal that closes all other connections within that time.
+func Stopping(goals []Goal, closeTime *time.Duration) []Goal {
+	goals = slices.DeleteFunc(goals, func(g Goal) bool { return !g.ByHand && !g.expelsClients() })
 	for i := range goals {
 		goals[i].Live = false // The clients are about to lose their connections anyway.
 	}
-	if over == nil {
+	if closeTime == nil {
 		return goals
 	}
-	return append(goals, Goal{ID: "shutdown", Reason: reason.Shutdown, Time: *over})
+	return append(goals, Goal{ID: "shutdown", Reason: reason.Shutdown, Time: *closeTime})
 }
 
 // forcedIf returns the goal as a forced one if force is set. It then makes no live moves, because those that fail would delay it.
@@ -146,12 +148,14 @@ func forcedIf(force bool, g Goal) Goal {
 func (g *Goal) hasDeadline() bool { return g.Overtime > 0 }
 
 // unconditional reports whether the clients of a goal have to leave even if they have nowhere to go.
-func (g *Goal) unconditional() bool { return g.Forced || g.keepsOut() || g.Reason == reason.Shutdown }
+func (g *Goal) unconditional() bool {
+	return g.Forced || g.expelsClients() || g.Reason == reason.Shutdown
+}
 
-// keepsOut reports whether a goal is a kick, a ban or a revocation. Nobody waits for its clients to return.
-func (g *Goal) keepsOut() bool { return g.Reason == reason.Kicked || g.Reason == reason.Revoked }
+// expelsClients reports whether a goal is a kick, a ban or a revocation. Nobody waits for its clients to return.
+func (g *Goal) expelsClients() bool { return g.Reason == reason.Kicked || g.Reason == reason.Revoked }
 
-// selects reports whether a connection has to leave, and to which upstream its client would then go. That is empty if it does not matter.
+// selects reports whether a connection has to leave, and to which upstream its client would then go, or "" if that does not matter.
 func (g *Goal) selects(c served.Conn, info *served.Info) (destination string, selected bool) {
 	if g.Reason == reason.Revoked { // This includes a connection that is closing, which may take long.
 		return "", c.Revoked()
@@ -201,6 +205,7 @@ func (g *Goal) selectsForReroute(c served.Conn, info *served.Info) (destination 
 
 // selectsForRebalance selects a client that might get another endpoint of the goal's upstream. A rebalance must not make a client leave the upstream.
 func (g *Goal) selectsForRebalance(c served.Conn, info *served.Info) (destination string, selected bool) {
+	// Misplaced is false if, for example, hashing keeps the client at its endpoint.
 	if info.Upstream != g.Rebalance.Upstream || !c.Misplaced() {
 		return "", false
 	}

@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	// maxRefused is how many of the latest maxOutcomes clients may be refused while others are accepted. If more are, the destination
-	// may know only some of the users, although it never refuses many in a row.
-	maxRefused  = 36
-	maxOutcomes = 2 * maxRefused
+	maxOutcomes = 72 // The size of the sliding window.
+	// maxRefused limits the refusals in that window. A destination that knows only some of the users still accepts a client now and then,
+	// so counting consecutive failures would miss its fault.
+	maxRefused = maxOutcomes / 2
 )
 
 // outcome is how one attempt of a client has ended. The attempt is a login after a reconnect, or a live move.
 type outcome struct {
-	client   uint64    // It identifies the client. If it is 0, every attempt counts as that of another client.
-	endpoint string    // It is set only for lacksSessions, where each endpoint is judged separately.
+	client   uint64    // Identifies the client, so that its attempts count once. With 0, each attempt counts.
+	endpoint string    // Set only by the breaker for missing sessions, which counts per endpoint.
 	began    time.Time // When the attempt began. Attempts may finish in a different order.
 	reason   string    // Why the attempt has failed, or "" if it has succeeded.
 }

@@ -8,14 +8,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// lane is the queue of those connections of an eviction whose clients go to one upstream. Each lane has its own time, because the guard may pause only one.
-type lane struct {
+// queue paces the connections of an eviction whose clients go to one upstream. Once per interval, the next connection has its turn: it is
+// closed or moved live. Each queue has its own schedule, so that one can pause while the others continue.
+type queue struct {
 	destination string
-	queue       []served.Conn
-	interval    time.Duration // Between two turns.
-	wait        time.Duration // Until the next turn. It is negative if turns are overdue.
-	paused      string        // Why the lane is paused, or "".
-	cause       *breaker      // It is set if a fault has paused the lane.
+	pending     []served.Conn // These connections have not had their turn yet.
+	interval    time.Duration
+	untilTurn   time.Duration // It is negative if turns are overdue.
+	paused      string        // Why the queue is paused, or "".
+	openBreaker *breaker      // The circuit breaker that has paused the queue, or nil.
 
 	// These connections have had their turn, but have not left yet.
 	waiting []served.Conn // They wait for other live moves to finish. The first has waited longest.
@@ -28,66 +29,66 @@ type retry struct {
 	due  time.Time
 }
 
-func (l *lane) size() int { return len(l.queue) + len(l.waiting) + len(l.retries) }
+func (q *queue) size() int { return len(q.pending) + len(q.waiting) + len(q.retries) }
 
 // retryAt keeps a connection until its next attempt is due.
-func (l *lane) retryAt(c served.Conn, due time.Time) {
-	at := sort.Search(len(l.retries), func(i int) bool { return l.retries[i].due.After(due) })
-	l.retries = slices.Insert(l.retries, at, retry{c, due})
+func (q *queue) retryAt(c served.Conn, due time.Time) {
+	at := sort.Search(len(q.retries), func(i int) bool { return q.retries[i].due.After(due) })
+	q.retries = slices.Insert(q.retries, at, retry{c, due})
 }
 
 // wakeRetries moves the connections whose next attempt is due to the waiting ones.
-func (l *lane) wakeRetries(now time.Time) {
-	for len(l.retries) > 0 && !now.Before(l.retries[0].due) {
-		l.waiting = append(l.waiting, l.retries[0].conn)
-		l.retries[0] = retry{}
-		l.retries = l.retries[1:]
+func (q *queue) wakeRetries(now time.Time) {
+	for len(q.retries) > 0 && !now.Before(q.retries[0].due) {
+		q.waiting = append(q.waiting, q.retries[0].conn)
+		q.retries[0] = retry{}
+		q.retries = q.retries[1:]
 	}
 }
 
-// recall puts all connections back into the queue, for a pause. Those that have waited are overdue, and those that have failed come last.
-func (l *lane) recall() {
-	if len(l.waiting) > 0 {
-		l.wait -= time.Duration(len(l.waiting)) * l.interval
-		l.queue = slices.Concat(l.waiting, l.queue)
+// requeueAll makes all connections pending again, for a pause. Waiting ones come first and are overdue. Retries come last.
+func (q *queue) requeueAll() {
+	if len(q.waiting) > 0 {
+		q.untilTurn -= time.Duration(len(q.waiting)) * q.interval
+		q.pending = slices.Concat(q.waiting, q.pending)
 	}
-	if len(l.retries) > 0 {
-		remaining := l.remaining()
-		for _, failed := range l.retries {
-			l.queue = append(l.queue, failed.conn)
+	if len(q.retries) > 0 {
+		remaining := q.timeLeft()
+		for _, failed := range q.retries {
+			q.pending = append(q.pending, failed.conn)
 		}
-		l.spread(remaining)
+		q.spreadOver(remaining)
 	}
-	l.waiting = nil
-	l.retries = nil
+	q.waiting = nil
+	q.retries = nil
 }
 
-// remaining returns the time that the lane still has.
-func (l *lane) remaining() time.Duration {
-	return max(l.wait+time.Duration(len(l.queue))*l.interval, 0)
+// timeLeft returns the time left in the queue's schedule.
+func (q *queue) timeLeft() time.Duration {
+	return max(q.untilTurn+time.Duration(len(q.pending))*q.interval, 0)
 }
 
-// spread spaces the turns evenly over a time.
-func (l *lane) spread(over time.Duration) {
-	l.wait = min(max(l.wait, 0), over)
-	l.interval = (over - l.wait) / time.Duration(max(len(l.queue), 1))
+// spreadOver spaces the turns evenly over a time.
+func (q *queue) spreadOver(over time.Duration) {
+	q.untilTurn = min(max(q.untilTurn, 0), over)
+	q.interval = (over - q.untilTurn) / time.Duration(max(len(q.pending), 1))
 }
 
-// promote gives a connection of the queue the next turn.
-func (l *lane) promote(at int) { l.queue[0], l.queue[at] = l.queue[at], l.queue[0] }
+// promote gives a pending connection the next turn.
+func (q *queue) promote(at int) { q.pending[0], q.pending[at] = q.pending[at], q.pending[0] }
 
-func (l *lane) pop() served.Conn {
-	c := l.queue[0]
-	l.queue[0] = nil // An eviction may take hours, and must not keep closed connections in memory.
-	l.queue = l.queue[1:]
+func (q *queue) pop() served.Conn {
+	c := q.pending[0]
+	q.pending[0] = nil // An eviction may take hours, and must not keep closed connections in memory.
+	q.pending = q.pending[1:]
 	return c
 }
 
 // dropFirstWaiting removes the connection that has waited longest.
-func (l *lane) dropFirstWaiting() {
-	l.waiting[0] = nil
-	l.waiting = l.waiting[1:]
+func (q *queue) dropFirstWaiting() {
+	q.waiting[0] = nil
+	q.waiting = q.waiting[1:]
 }
 
-// isDue reports whether the turn of the first connection in the queue has come.
-func (l *lane) isDue() bool { return l.wait <= 0 && len(l.queue) > 0 }
+// isDue reports whether the turn of the first pending connection has come.
+func (q *queue) isDue() bool { return q.untilTurn <= 0 && len(q.pending) > 0 }

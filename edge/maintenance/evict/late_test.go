@@ -65,7 +65,7 @@ func TestArrivalsAtOtherEdgesAreComparedWithTheFirstStop(t *testing.T) {
 func TestAStopDoesNotExcuseTheSessionsOfLaterEvictions(t *testing.T) {
 	r := drainSessions(t)
 	r.endpointIs(intent.EndpointState{Unreachable: true})
-	r.tracker.evicted(&served.Info{Key: 9, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, r.now)
+	r.tracker.trackClose(&served.Info{Key: 9, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, r.now)
 	r.tracker.Arrived(withoutSession(9, r.now))
 	wantLostAndLate(t, r.tracker, 1, 0)
 }

@@ -17,7 +17,7 @@ func (r *Reconciler) Results() Results {
 	return results
 }
 
-// RestoreResults replaces the counts by those of the previous process. This one begins no live move until the upgrade has ended.
+// RestoreResults replaces the counts by those of the previous process. This process begins no live move during the upgrade.
 func (r *Reconciler) RestoreResults(results Results) {
 	r.RestoreLiveTotals(results.ByUpstream)
 	r.tracker.restoreResults(results.Endpoints)
@@ -39,7 +39,8 @@ func (t *Tracker) restoreResults(endpoints []Count) {
 	defer t.mu.Unlock()
 	for _, count := range endpoints {
 		if count.Results != nil {
-			t.watch(count.Watched, t.watched[count.Place]).Results = count.Results
+			countsOrNil := t.watched[count.Place]
+			t.addWatched(count.Watched, countsOrNil).Results = count.Results
 		}
 	}
 }

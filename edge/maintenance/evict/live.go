@@ -11,9 +11,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// minMoveTime is the time that must be left until the deadline for a live move to begin. A move that is ended there may still take the session
-// from the client's next connection.
+// A live move logs a connected client in at another node, which takes its session over. [Reconciler.moveLive] begins one when the client's
+// turn in an eviction's queue has come, and [Reconciler.collectMoveResults] later handles the result. A client that cannot move live
+// reconnects instead, which is called a fallback. An eviction has a deadline only if its node is about to stop, as a terminating pod is.
+
+// minMoveTime is the time that must be left until an eviction's deadline for a live move to begin. If the deadline aborts a move, its
+// CONNECT may still take the session from the client's next connection.
 const minMoveTime = 3 * time.Second
+
+const noGracePeriod time.Duration = 0
 
 // Reasons for fallbacks that the reconciler finds by itself.
 const (
@@ -24,14 +30,14 @@ const (
 
 // connID identifies a connection, also after a live move.
 type connID struct {
-	key      uint64
-	accepted int64
+	clientKey uint64 // A hash of the client id, or else of the IP address.
+	accepted  int64
 }
 
 func idOf(info *served.Info) connID { return connID{info.Key, info.Since.UnixNano()} }
 
-// hash identifies the connection in an [outcome]. The key would not, because clients without an id may share one.
-func (id connID) hash() uint64 { return id.key ^ uint64(id.accepted) }
+// hash identifies the connection in an [outcome]. clientKey alone is equal for clients without an id at one IP address.
+func (id connID) hash() uint64 { return id.clientKey ^ uint64(id.accepted) }
 
 func placeOf(info *served.Info) intent.Place {
 	return intent.Place{Upstream: info.Upstream, Address: info.Endpoint}
@@ -39,16 +45,16 @@ func placeOf(info *served.Info) intent.Place {
 
 // attempt is a live move of one connection.
 type attempt struct {
-	conn       served.Conn
-	id         connID
-	from       intent.Place
-	eviction   *eviction
-	sample     *sample // Nil unless the eviction pauses for lost sessions.
-	began      time.Time
-	persistent bool              // As in [served.Info].
-	transient  bool              // The session has expiry 0, so that a takeover may end it.
-	overdue    bool              // It was closed at a deadline.
-	result     served.MoveResult // The connection sets it before it adds the attempt to finished.
+	conn           served.Conn
+	id             connID
+	from           intent.Place
+	eviction       *eviction
+	sessionMonitor *sessionMonitor // Nil if lost sessions cannot pause the eviction.
+	began          time.Time
+	persistent     bool              // The session outlives the connection.
+	transient      bool              // The session has expiry 0, so that a takeover may end it.
+	aborted        bool              // Its connection was closed at a deadline.
+	result         served.MoveResult // The connection sets it before it adds the attempt to finished.
 }
 
 func (a *attempt) outcome() outcome {
@@ -77,25 +83,25 @@ func (f *finishedAttempts) take() []*attempt {
 
 // liveMoves is what the reconciler knows about its live moves.
 type liveMoves struct {
-	inFlight map[connID]*attempt
-	finished *finishedAttempts
-	window   window
-	failed   map[uint64]failure   // By the hash of the connID.
-	relented map[string]time.Time // When each upstream has last taken a live move that it had rejected before.
-	totals   map[string]LiveStats // By upstream.
+	inFlight            map[connID]*attempt
+	finished            *finishedAttempts
+	window              window               // Limits the moves in flight, to protect the cluster's authentication.
+	failed              map[uint64]failure   // By the hash of the connID.
+	movedAfterRejection map[string]time.Time // When each upstream last accepted a client that it had rejected; see recordFailure.
+	totals              map[string]LiveStats // By upstream.
 }
 
 func newLiveMoves() liveMoves {
 	return liveMoves{
-		inFlight: make(map[connID]*attempt),
-		finished: new(finishedAttempts),
-		failed:   make(map[uint64]failure),
-		relented: make(map[string]time.Time),
-		totals:   make(map[string]LiveStats),
+		inFlight:            make(map[connID]*attempt),
+		finished:            new(finishedAttempts),
+		failed:              make(map[uint64]failure),
+		movedAfterRejection: make(map[string]time.Time),
+		totals:              make(map[string]LiveStats),
 	}
 }
 
-func (m *liveMoves) moving(id connID) bool { return m.inFlight[id] != nil }
+func (m *liveMoves) isMoving(id connID) bool { return m.inFlight[id] != nil }
 
 // InFlight returns the number of unfinished live moves from each endpoint.
 func (r *Reconciler) InFlight() map[intent.Place]int {
@@ -112,73 +118,81 @@ func (r *Reconciler) LiveTotals() map[string]LiveStats { return maps.Clone(r.liv
 // RestoreLiveTotals continues the totals of the previous process.
 func (r *Reconciler) RestoreLiveTotals(totals map[string]LiveStats) { maps.Copy(r.live.totals, totals) }
 
-// saturated reports whether a client of a lane might have to wait for live moves to finish.
-func (r *Reconciler) saturated(e *eviction, l *lane) bool {
+// hasTooManyMovesInFlight reports whether a queued client might have to wait because too many live moves are in flight.
+func (r *Reconciler) hasTooManyMovesInFlight(e *eviction, q *queue) bool {
 	windowIsFull := len(r.live.inFlight) >= r.live.window.limit()
-	return windowIsFull && r.movesLive(e, l.destination)
+	return windowIsFull && r.movesLive(e, q.destination)
 }
 
 // movesLive reports whether both the goal of an eviction and the configuration of an upstream allow live moves.
 func (r *Reconciler) movesLive(e *eviction, upstream string) bool {
-	return e.goal.Live && r.path.MovesLive(upstream)
+	return e.goal.Live && r.dataPath.MovesLive(upstream)
 }
 
-// moveLive begins the live move of a connection if it can. If the result is reconnects, the caller has to close the connection.
-func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.Info, now time.Time) turnResult {
+// moveLive begins the live move of a connection if it can. If it returns turnReconnect, the caller has to close the connection.
+func (r *Reconciler) moveLive(e *eviction, q *queue, c served.Conn, info *served.Info, now time.Time) turnResult {
 	id := idOf(info)
 	from := placeOf(info)
-	if e.goal.Live && r.live.moving(id) {
-		return moving // Two goals have selected it, or a later scan has found it again.
+	if e.goal.Live && r.live.isMoving(id) {
+		return turnMoving // Two goals have selected it, or a later scan has found it again.
 	}
 	if !r.movesLive(e, info.Upstream) {
-		if !r.live.moving(id) { // A move in flight is counted when it ends.
-			r.countReconnect(e, l, c, info)
+		if !r.live.isMoving(id) { // A move in flight is counted when it ends.
+			r.countIfFallback(e, q, c, info)
 		}
-		return reconnects
+		return turnReconnect
 	}
-	transient := c.Prospect().Transient
-	if why := r.whyReconnect(e, l, c, info, transient, now); why != "" {
-		r.count(e, from, served.MoveResult{Reason: why})
-		return reconnects
+	transient := c.Prospect().Transient // The session has expiry 0.
+	if why := r.whyReconnect(e, q, c, info, transient, now); why != "" {
+		r.countResult(e, from, served.MoveResult{Reason: why})
+		return turnReconnect
 	}
-	if due := r.live.failed[id.hash()].retry; now.Before(due) {
-		l.retryAt(c, due)
-		return retriesLater
+	if due := r.live.failed[id.hash()].nextAttempt; now.Before(due) {
+		q.retryAt(c, due)
+		return turnRetryLater
 	}
-	node := r.origins.of(from)
-	awaitsTrial := transient && node.transient.awaitsTrial(e.Began, now)
-	awaitsGuard := !r.path.Takes(l.destination) // The guard is about to pause the lane.
-	if awaitsTrial || awaitsGuard || !r.admits(e, l) {
-		return waitsToMove
+	node := r.oldNodes.of(from)
+	// Some nodes end a transient session at a takeover, so one such client goes first, as a trial.
+	awaitsTransientTrial := transient && node.transient.awaitsTrial(e.Began, now)
+	destinationUnavailable := !r.dataPath.Takes(q.destination) // The next Reconcile will pause the queue.
+	if awaitsTransientTrial || destinationUnavailable || !r.mayBeginMove(e, q) {
+		return turnWaiting
 	}
 	if transient {
 		node.transient.beginTrial(now)
 	}
-	r.beginMove(&attempt{conn: c, id: id, from: from, eviction: e, sample: e.sampleFor(l.destination), began: now, transient: transient}, info)
-	return moving
+	r.beginMove(&attempt{
+		conn: c, id: id, from: from, eviction: e, sessionMonitor: e.monitorFor(q.destination), began: now, transient: transient,
+	}, info)
+	return turnMoving
 }
 
-// countReconnect counts a client for which no live move is considered. A drain that reports live moves must also report the clients that it
-// disconnects in other upstreams, such as one that has been renamed since they connected.
-func (r *Reconciler) countReconnect(e *eviction, l *lane, c served.Conn, info *served.Info) {
+// countIfFallback handles a client that reconnects without any attempt to move it live. That counts as a fallback in two cases:
+//   - --force has replaced a live move.
+//   - An operator's drain moves clients live in another upstream, for example the renamed successor of the client's. Only the endpoint
+//     counts it then, for the drain's report.
+func (r *Reconciler) countIfFallback(e *eviction, q *queue, c served.Conn, info *served.Info) {
 	from := placeOf(info)
-	if r.path.MovesLive(info.Upstream) {
-		if e.goal.Forced && e.goal.Reroute == nil {
-			r.count(e, from, served.MoveResult{Reason: Forced})
+	if r.dataPath.MovesLive(info.Upstream) {
+		if e.goal.Forced && e.goal.Reroute == nil { // A reroute never moves clients live.
+			r.countResult(e, from, served.MoveResult{Reason: Forced})
 		}
 		return
 	}
-	drainsLive := func(other intent.EndpointState) bool { return other.Drain != nil && r.path.MovesLive(other.Upstream) }
+	drainsLive := func(other intent.EndpointState) bool {
+		return other.Drain != nil && r.dataPath.MovesLive(other.Upstream)
+	}
 	if e.goal.ByHand && slices.ContainsFunc(r.conditions.Endpoints, drainsLive) {
-		r.tracker.count(from, served.MoveResult{Reason: cmp.Or(Obstacle(c, info, l.destination), served.NotEnabled)})
+		r.tracker.countEndpointResult(from, served.MoveResult{Reason: cmp.Or(Obstacle(c, info, q.destination), served.NotEnabled)})
 	}
 }
 
-// beginMove asks a connection to move. [Reconciler.collect] takes the result.
+// beginMove asks a connection to move. It does not wait for the result.
 func (r *Reconciler) beginMove(a *attempt, info *served.Info) {
 	a.persistent = info.Persistent
 	r.live.inFlight[a.id] = a
-	r.tracker.movingLive(info, a.sample, a.began) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
+	// Tracking begins first, because the move may cost the client its connection, and the client may be back at once.
+	r.tracker.trackMove(info, a.sessionMonitor, a.began)
 	finished := r.live.finished
 	a.conn.Move(a.eviction.goal.Reason, func(result served.MoveResult) {
 		a.result = result
@@ -187,16 +201,16 @@ func (r *Reconciler) beginMove(a *attempt, info *served.Info) {
 }
 
 // whyReconnect returns why a client of an eviction with live moves has to reconnect, or "".
-func (r *Reconciler) whyReconnect(e *eviction, l *lane, c served.Conn, info *served.Info, transient bool, now time.Time) string {
+func (r *Reconciler) whyReconnect(e *eviction, q *queue, c served.Conn, info *served.Info, transient bool, now time.Time) string {
 	from := placeOf(info)
-	if obstacle := cmp.Or(Obstacle(c, info, l.destination), r.origins.obstacle(from, now)); obstacle != "" {
+	if obstacle := cmp.Or(Obstacle(c, info, q.destination), r.oldNodes.obstacle(from, now)); obstacle != "" {
 		return obstacle
 	}
 	failed := r.live.failed[idOf(info).hash()]
-	untilRetry := max(failed.retry.Sub(now), 0)
-	wouldEndSession := transient && r.origins.of(from).transient.endedLately(now)
-	// The guard lets an eviction go on without a usable endpoint only if the operator has knowingly drained them all.
-	drainsLastEndpoint := !r.path.Takes(l.destination) && r.permits(&e.goal, l.destination)
+	untilRetry := max(failed.nextAttempt.Sub(now), 0)
+	wouldEndSession := transient && r.oldNodes.of(from).transient.endedLately(now)
+	// Without a usable endpoint, [Reconciler.guard] pauses the eviction, unless the operator has knowingly drained all endpoints.
+	drainsLastEndpoint := !r.dataPath.Takes(q.destination) && r.guardAllows(&e.goal, q.destination)
 	switch {
 	case wouldEndSession:
 		return served.SessionEnded
@@ -210,34 +224,35 @@ func (r *Reconciler) whyReconnect(e *eviction, l *lane, c served.Conn, info *ser
 	return ""
 }
 
-// admits reports whether another live move of a lane may begin. Before a deadline only the pace limits them, because a client that has to wait
-// would reconnect, and so log in all the same.
-func (r *Reconciler) admits(e *eviction, l *lane) bool {
-	keepsPace := e.goal.hasDeadline() && l.interval > 0
+// mayBeginMove reports whether the limit on concurrent logins allows another live move. A paced eviction with a deadline is exempt: a
+// client that was held back would have to reconnect at the deadline, and so log in anyway.
+func (r *Reconciler) mayBeginMove(e *eviction, q *queue) bool {
+	keepsPace := e.goal.hasDeadline() && q.interval > 0
 	return keepsPace || r.live.window.admits(len(r.live.inFlight))
 }
 
-// endOverdue ends the live moves from the endpoint of an eviction that has reached its deadline, whichever eviction has begun them.
-func (r *Reconciler) endOverdue(e *eviction) {
-	if !e.isPastDeadline() || !r.permits(&e.goal, e.goal.Place.Upstream) {
+// abortOverdueMoves ends the live moves from an eviction's endpoint at its deadline, whichever eviction has begun them.
+func (r *Reconciler) abortOverdueMoves(e *eviction) {
+	if !e.isPastDeadline() || !r.guardAllows(&e.goal, e.goal.Place.Upstream) {
 		return
 	}
 	// The order makes a simulation repeatable.
-	byKey := func(a, b *attempt) int { return cmp.Compare(a.id.key, b.id.key) }
+	byKey := func(a, b *attempt) int { return cmp.Compare(a.id.clientKey, b.id.clientKey) }
 	for _, a := range slices.SortedFunc(maps.Values(r.live.inFlight), byKey) {
-		if a.from != e.goal.Place || a.overdue {
+		if a.from != e.goal.Place || a.aborted {
 			continue
 		}
 		if a.conn.Info().State == served.Open {
-			a.overdue = true
-			a.conn.Close(e.goal.Reason, 0)
+			a.aborted = true
+			a.conn.Close(e.goal.Reason, noGracePeriod)
 		}
 	}
 }
 
-// Obstacle returns why a client that would now reach destination cannot move live, or "" if it can. It disregards whether its upstream has `move: live`.
+// Obstacle returns why a client cannot move live, or "" if it can. destination is the upstream that the client would reach if it
+// reconnected. Obstacle disregards whether the client's upstream has `move: live`.
 func Obstacle(c served.Conn, info *served.Info, destination string) string {
-	if obstacle := ownObstacle(c); obstacle != "" {
+	if obstacle := lastingObstacle(c); obstacle != "" {
 		return obstacle
 	}
 	if destination != info.Upstream {
@@ -246,89 +261,89 @@ func Obstacle(c served.Conn, info *served.Info, destination string) string {
 	return ""
 }
 
-// ownObstacle returns the lasting obstacle of an open connection, or "". One that is busy with a live move can have another afterwards.
-func ownObstacle(c served.Conn) string {
+// lastingObstacle returns why an open connection cannot move live, or "". It ignores [served.Busy], which ends with the current move.
+func lastingObstacle(c served.Conn) string {
 	if obstacle := c.Obstacle(); obstacle != served.Busy {
 		return obstacle
 	}
 	return ""
 }
 
-// collect takes the results of the live moves that have finished.
-func (r *Reconciler) collect(now time.Time) {
+func (r *Reconciler) collectMoveResults(now time.Time) {
 	for _, a := range r.live.finished.take() {
 		delete(r.live.inFlight, a.id)
-		r.origins.record(a, now)
-		if a.overdue {
+		r.oldNodes.record(a, now)
+		if a.aborted {
 			a.result = served.MoveResult{Outcome: served.Ended, Reason: OutOfTime}
 		}
-		r.tracker.settled(a, now)
+		r.tracker.finishMove(a, now)
 		if a.result.Outcome == served.Stayed {
-			r.stayed(a, now)
+			r.handleClientStayed(a, now)
 		} else {
-			r.left(a, now)
+			r.handleClientLeft(a, now)
 		}
 	}
 }
 
-// left counts an attempt after which the client is no longer at its old endpoint: it has moved live, or has lost its connection.
-func (r *Reconciler) left(a *attempt, now time.Time) {
+// handleClientLeft counts an attempt in which the client has moved live or has lost its connection.
+func (r *Reconciler) handleClientLeft(a *attempt, now time.Time) {
 	e := a.eviction
 	took := now.Sub(a.began)
-	r.count(e, a.from, a.result)
+	r.countResult(e, a.from, a.result)
 	r.live.window.observe(took)
 	if a.result.Outcome == served.Ended {
 		e.Closed++
 		return
 	}
-	e.noteMoveTime(took)
+	e.recordMoveTime(took)
 	if r.live.failed[a.id.hash()].rejections > 0 {
-		r.live.relented[a.from.Upstream] = now
+		r.live.movedAfterRejection[a.from.Upstream] = now
 	}
 	delete(r.live.failed, a.id.hash())
-	r.tracker.movedLive(a, now)
+	r.tracker.recordMoveSuccess(a, now)
 }
 
-// stayed gives a client whose attempt has failed another turn, which decides what becomes of it.
-func (r *Reconciler) stayed(a *attempt, now time.Time) {
+// handleClientStayed queues a client again after a failed attempt. Its next turn decides between a retry and a reconnect.
+func (r *Reconciler) handleClientStayed(a *attempt, now time.Time) {
 	e := a.eviction
 	upstream := a.from.Upstream
-	l := e.laneTo(upstream)
-	if l == nil {
-		l = &lane{destination: upstream, wait: e.Remaining}
-		l.paused, l.cause = r.guardLane(e, upstream)
-		e.lanes = append(e.lanes, l)
+	q := e.queueTo(upstream)
+	if q == nil {
+		q = &queue{destination: upstream, untilTurn: e.Remaining}
+		q.paused, q.openBreaker = r.guardQueue(e, upstream)
+		e.queues = append(e.queues, q)
 	}
-	r.live.noteFailure(a, r.tracker.breakerOf(failsMoves, upstream), l.size(), now)
-	if l.paused != "" {
-		l.queue = append(l.queue, a.conn)
+	r.live.recordFailure(a, r.tracker.breakerOf(failedMovesFault, upstream), q.size(), now)
+	if q.paused != "" {
+		q.pending = append(q.pending, a.conn)
 	} else {
-		l.waiting = append(l.waiting, a.conn)
+		q.waiting = append(q.waiting, a.conn)
 	}
 }
 
-// count adds the result of a live move to the statistics of its eviction, its upstream and its endpoint.
-func (r *Reconciler) count(e *eviction, from intent.Place, result served.MoveResult) {
+// countResult adds the result of a live move to the statistics of its eviction, its upstream and its endpoint.
+func (r *Reconciler) countResult(e *eviction, from intent.Place, result served.MoveResult) {
 	e.Results = e.Results.with(result)
 	r.live.totals[from.Upstream] = r.live.totals[from.Upstream].with(result)
-	r.tracker.count(from, result)
+	r.tracker.countEndpointResult(from, result)
 }
 
-// forgetMoves forgets how live moves have fared once no connection waits for one, so that a later eviction begins afresh. Of a recent failure
-// the time of the next attempt is kept, because flapping detection remembers its CONNECT too.
-func (r *Reconciler) forgetMoves(now time.Time) {
-	someAreQueued := slices.ContainsFunc(r.evictions, func(e *eviction) bool { return len(e.lanes) > 0 })
+// resetMovesIfIdle forgets how live moves have fared once no connection waits for one, so that a later eviction begins afresh. A client
+// that has just failed keeps its retry time, because EMQX's flapping detection still counts that attempt's CONNECT.
+func (r *Reconciler) resetMovesIfIdle(now time.Time) {
+	someAreQueued := slices.ContainsFunc(r.evictions, func(e *eviction) bool { return len(e.queues) > 0 })
 	if someAreQueued || len(r.live.inFlight) > 0 {
 		return
 	}
-	maps.DeleteFunc(r.live.failed, func(_ uint64, f failure) bool { return now.After(f.retry) })
+	maps.DeleteFunc(r.live.failed, func(_ uint64, f failure) bool { return now.After(f.nextAttempt) })
 	for id, f := range r.live.failed {
-		r.live.failed[id] = failure{outcome: f.outcome, retry: f.retry}
+		r.live.failed[id] = failure{outcome: f.outcome, nextAttempt: f.nextAttempt} // Backoff, rejections and blame start over.
 	}
-	stillEmptying := slices.ContainsFunc(r.evictions, func(e *eviction) bool { return e.goal.Connections > 0 })
-	if !stillEmptying {
+	// The window and the breakers are kept while an endpoint has clients left to evict, which the next scan may queue.
+	endpointHasClients := func(e *eviction) bool { return e.goal.Connections > 0 }
+	if !slices.ContainsFunc(r.evictions, endpointHasClients) {
 		r.live.window = window{}
-		clear(r.live.relented)
-		r.tracker.forgetBreakers(failsMoves, r.hasLaneTo)
+		clear(r.live.movedAfterRejection)
+		r.tracker.forgetBreakersUnless(failedMovesFault, r.hasQueueTo)
 	}
 }

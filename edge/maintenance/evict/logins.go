@@ -7,7 +7,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// breakerKey identifies the breaker for one fault of an upstream. All evictions to that upstream share the breaker.
+// breakerKey identifies one of an upstream's two circuit breakers. The login breaker opens if the upstream refuses clients that reconnect,
+// and the move breaker if live moves fail. All evictions to the upstream share these breakers, and an open one can pause them.
 type breakerKey struct {
 	fault    fault
 	upstream string
@@ -31,58 +32,60 @@ func (t *Tracker) breakerOfLocked(f fault, upstream string) *breaker {
 	return t.breakers[key]
 }
 
-// forgetBreakers forgets a fault of the upstreams to which no client is to be sent any more. It must not pause a later eviction.
-func (t *Tracker) forgetBreakers(f fault, needed func(upstream string) bool) {
+// forgetBreakersUnless drops the breakers for f that are no longer needed, so that old failures cannot pause a later eviction.
+func (t *Tracker) forgetBreakersUnless(f fault, needed func(upstream string) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	maps.DeleteFunc(t.breakers, func(key breakerKey, _ *breaker) bool { return key.fault == f && !needed(key.upstream) })
 }
 
-// rejected notes that an evicted client reconnects because its live move was rejected.
-func (t *Tracker) rejected(key uint64, excused bool) {
+// markMoveRejected notes that a client reconnects because the nodes have rejected its live move. excused means that the client itself was
+// the cause, so the login breaker ignores it if its reconnect is refused too.
+func (t *Tracker) markMoveRejected(key uint64, excused bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if a, known := t.away[key]; known {
-		a.rejected, a.excused = true, excused
-		t.away[key] = a
+	if client, known := t.clients[key]; known {
+		client.moveRejected, client.excused = true, excused
+		t.clients[key] = client
 	}
 }
 
-// movedLive notes a successful live move. It counts among the clients that reconnect only as a trial, because at other times live moves
-// would hide that all of those are refused.
-func (t *Tracker) movedLive(a *attempt, now time.Time) {
+// recordMoveSuccess records a successful live move. The login breaker counts it as a success only while that breaker is open. Otherwise
+// live moves would hide that every client that reconnects is refused.
+func (t *Tracker) recordMoveSuccess(a *attempt, now time.Time) {
 	success := outcome{client: a.id.hash(), began: a.began}
-	t.breakerOf(failsMoves, a.from.Upstream).record(success, now)
-	logins := t.breakerOf(refusesLogins, a.from.Upstream)
-	logins.recordOtherLogin(now)
-	if logins.isOpen(now) {
-		logins.record(success, now)
+	t.breakerOf(failedMovesFault, a.from.Upstream).record(success, now)
+	loginBreaker := t.breakerOf(refusedLoginsFault, a.from.Upstream)
+	loginBreaker.recordAuthWorks(now) // This resets the count of consecutive refusals, but records no success.
+	if loginBreaker.isOpen(now) {
+		loginBreaker.record(success, now)
 	}
 }
 
-// noteAccepted notes that an upstream has accepted an evicted client. t.mu is held.
-func (t *Tracker) noteAccepted(a absence, upstream string, success outcome) {
-	t.breakerOfLocked(refusesLogins, upstream).record(success, success.began)
-	if a.rejected {
-		t.breakerOfLocked(failsMoves, upstream).recordRenewal(success.began)
-	} else if moves := t.breakers[breakerKey{failsMoves, upstream}]; moves != nil {
-		moves.recordOtherLogin(success.began)
+// recordAccepted notes that an upstream has accepted an evicted client. t.mu is held.
+func (t *Tracker) recordAccepted(client evictedClient, upstream string, success outcome) {
+	t.breakerOfLocked(refusedLoginsFault, upstream).record(success, success.began)
+	if client.moveRejected { // Its old CONNECT failed but a new one works, so it has probably renewed its credentials.
+		t.breakerOfLocked(failedMovesFault, upstream).recordRenewal(success.began)
+	} else if moveBreaker := t.breakers[breakerKey{failedMovesFault, upstream}]; moveBreaker != nil {
+		moveBreaker.recordAuthWorks(success.began)
 	}
 }
 
-// noteRefused notes that an upstream has refused an evicted client. t.mu is held.
-func (t *Tracker) noteRefused(a absence, arrival served.Arrival) {
-	logins := t.breakerOfLocked(refusesLogins, arrival.Upstream)
+// recordRefused notes that an upstream has refused an evicted client. t.mu is held.
+func (t *Tracker) recordRefused(client evictedClient, arrival served.Arrival) {
+	loginBreaker := t.breakerOfLocked(refusedLoginsFault, arrival.Upstream)
 	switch {
-	case a.excused:
-	case a.refused:
-		logins.recordInconclusive(true, arrival.At)
+	case client.excused: // The client itself is the cause.
+	case client.refused: // The client is already in the history, so this only postpones the next trial.
+		const refusedAgain = true
+		loginBreaker.rescheduleTrial(refusedAgain, arrival.At)
 	default:
-		logins.record(outcome{client: arrival.Key, began: arrival.At, reason: served.Refused}, arrival.At)
+		loginBreaker.record(outcome{client: arrival.Key, began: arrival.At, reason: served.Refused}, arrival.At)
 	}
-	a.refused = true
-	if !a.back { // The client keeps trying, so it is followed for longer.
-		a.seen = arrival.At.UnixNano()
+	client.refused = true
+	if !client.back { // The client is still trying to reconnect, so it is tracked for longer.
+		client.lastSeen = arrival.At.UnixNano()
 	}
-	t.away[arrival.Key] = a
+	t.clients[arrival.Key] = client
 }

@@ -25,7 +25,7 @@ type origins struct {
 }
 
 // update replaces the endpoints, and forgets the nodes that no longer have any. A node that has ended a transient session is kept until
-// endingMemory has passed, so the finding still applies if the node is listed again. Any change in the health of an endpoint counts as a
+// endsSessionsTTL has passed, so the finding still applies if the node is listed again. Any change in the health of an endpoint counts as a
 // possible restart of its node.
 func (o *origins) update(endpoints []intent.EndpointState, now time.Time) {
 	before := o.endpoints
@@ -55,9 +55,9 @@ func (o *origins) of(p intent.Place) *origin {
 	return o.nodes[name]
 }
 
-// obstacle returns why no client of an endpoint can move live, or "". The only such reason is a hung node. Its clients reconnect, because a
-// pause would only keep them there. The endpoint's health check does not matter, because a node that is full fails the check and still
-// serves its clients.
+// obstacle returns why no client of an endpoint can move live, or "". The only such reason is a hung node. Its clients reconnect, because
+// pausing the eviction would only keep them there. The endpoint's health check does not matter, because a node that is full fails the check
+// and still serves its clients.
 func (o *origins) obstacle(p intent.Place, now time.Time) string {
 	if o.of(p).timeouts.isHung(now) {
 		return served.OldNodeSilent
@@ -78,14 +78,14 @@ func (o *origins) record(a *attempt, now time.Time) {
 
 // Origin returns why no client of an endpoint can move live now, or "", and whether its node ends transient sessions at a takeover.
 func (r *Reconciler) Origin(p intent.Place, now time.Time) (obstacle string, endsSessions bool) {
-	return r.origins.obstacle(p, now), r.origins.of(p).transient.endsSessions
+	return r.oldNodes.obstacle(p, now), r.oldNodes.of(p).transient.endsSessions
 }
 
 // EndingNodes returns the nodes that end transient sessions at a takeover, for the next process. The value is when the node last did so,
 // or zero if it may have restarted since.
 func (r *Reconciler) EndingNodes() map[string]time.Time {
 	ending := make(map[string]time.Time)
-	for name, n := range r.origins.nodes {
+	for name, n := range r.oldNodes.nodes {
 		if n.transient.endsSessions {
 			ending[name] = n.transient.lastEnded
 		}
@@ -96,13 +96,13 @@ func (r *Reconciler) EndingNodes() map[string]time.Time {
 // RestoreEndingNodes takes the result of [Reconciler.EndingNodes] from the previous process.
 func (r *Reconciler) RestoreEndingNodes(ending map[string]time.Time) {
 	for name, at := range ending {
-		r.origins.nodes[name] = &origin{transient: transientSupport{endsSessions: true, lastEnded: at}}
+		r.oldNodes.nodes[name] = &origin{transient: transientSupport{endsSessions: true, lastEnded: at}}
 	}
 }
 
 // NewEndingNodes returns the nodes that have been found to end transient sessions since the previous call.
 func (r *Reconciler) NewEndingNodes() (names []string) {
-	names = r.origins.unreported
-	r.origins.unreported = nil
+	names = r.oldNodes.unreported
+	r.oldNodes.unreported = nil
 	return names
 }

@@ -91,7 +91,7 @@ func TestClientsOfAHungNodeReconnectAfterTheFirstAttempts(t *testing.T) {
 	})
 	r.connect("a:1", 40)
 	r.run(6 * time.Second)
-	if r.wantOpen("a:1", 0); r.attempts() != minMisses {
+	if r.wantOpen("a:1", 0); r.attempts() != minHarmfulFailures {
 		t.Errorf("%d attempts were made", r.attempts())
 	}
 	r.run(hungFor)

@@ -163,7 +163,7 @@ func TestOnlyFoundSessionsSpeedUpTheStartOfAMove(t *testing.T) {
 	for _, c := range r.connect("a:1", 50) {
 		c.info.Persistent, c.obstacle = true, "topic_aliases"
 	}
-	r.run(sampleTime - time.Second)
+	r.run(slowStartTime - time.Second)
 	wantAway(t, r.tracker, firstSessions)
 }
 

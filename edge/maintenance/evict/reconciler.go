@@ -9,20 +9,22 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
-// inheritedFor is how long the progress of the previous process is kept for a goal that has not come back yet. An endpoint counts as down only after this process
-// has probed it.
-const inheritedFor = time.Minute
+// inheritedTTL is how long after an upgrade the progress of the previous process's evictions is kept for this process to resume them. For
+// example, the eviction from an endpoint that is down resumes only once this process has probed the endpoint.
+const inheritedTTL = time.Minute
 
-// Reconciler closes the connections of its goals. It is not safe for concurrent use.
+// Reconciler evicts the connections that its goals select. For each [Goal] it runs an eviction, which scans for those connections, queues
+// them by destination upstream, and closes or moves them at an even pace. The guard pauses a queue while its clients would have nowhere to
+// go, for example because a circuit breaker shows that their logins are refused. A Reconciler is not safe for concurrent use.
 type Reconciler struct {
-	path    DataPath
-	tracker *Tracker
-	random  *rand.Rand
+	dataPath DataPath
+	tracker  *Tracker
+	random   *rand.Rand
 
 	evictions  []*eviction // In the order of their goals.
-	ended      []Status    // The evictions whose goals the latest call of Reconcile did not have any more.
+	ended      []Status    // The evictions that the latest Reconcile has dropped.
 	live       liveMoves
-	origins    origins
+	oldNodes   origins // What is known about the nodes that clients leave.
 	conditions Conditions
 	clock      time.Time // The time up to which the evictions have advanced.
 
@@ -32,15 +34,17 @@ type Reconciler struct {
 
 // New returns a reconciler without goals. It tells the tracker of each client that it evicts.
 func New(path DataPath, tracker *Tracker, random *rand.Rand) *Reconciler {
-	return &Reconciler{path: path, tracker: tracker, random: random, live: newLiveMoves(), origins: origins{nodes: make(map[string]*origin)}}
+	return &Reconciler{
+		dataPath: path, tracker: tracker, random: random, live: newLiveMoves(), oldNodes: origins{nodes: make(map[string]*origin)},
+	}
 }
 
 // Reconcile replaces the goals, and closes the connections that are due. Call it after every change, and at least once a second.
 func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 	r.elapse(now)
-	r.collect(now)
-	r.origins.update(c.Endpoints, now)
-	r.adopt(goals, c, now)
+	r.collectMoveResults(now)
+	r.oldNodes.update(c.Endpoints, now)
+	r.setGoals(goals, c, now)
 	var searches []*search
 	for _, e := range r.evictions {
 		r.applyGuard(e)
@@ -52,12 +56,12 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 		r.scan(searches, now)
 	}
 	for _, s := range searches {
-		r.applyGuard(s.eviction) // The scan has replaced its lanes.
+		r.applyGuard(s.eviction) // The scan has replaced its queues.
 	}
-	if !c.Upgrading {
-		r.tracker.forgetBreakers(refusesLogins, r.hasLaneTo)
-		r.tracker.forgetSamples(r.hasGoal)
-		r.forgetMoves(now)
+	if !c.Upgrading { // Goals and queues may be missing until this process has all connections.
+		r.tracker.forgetBreakersUnless(refusedLoginsFault, r.hasQueueTo)
+		r.tracker.forgetMonitorsUnless(r.hasGoal)
+		r.resetMovesIfIdle(now)
 	}
 	r.Advance(now)
 }
@@ -65,14 +69,14 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 // Advance closes the connections that are due. It is cheap, and is to be called often while [Reconciler.Busy] is true.
 func (r *Reconciler) Advance(now time.Time) {
 	r.elapse(now)
-	r.collect(now)
+	r.collectMoveResults(now)
 	for _, e := range r.evictions {
-		r.endOverdue(e)
-		for _, l := range e.lanes {
-			r.advanceLane(e, l, now)
+		r.abortOverdueMoves(e)
+		for _, q := range e.queues {
+			r.advanceQueue(e, q, now)
 		}
-		e.lanes = slices.DeleteFunc(e.lanes, func(l *lane) bool { return l.size() == 0 })
-		if e.goal.Reroute != nil {
+		e.queues = slices.DeleteFunc(e.queues, func(q *queue) bool { return q.size() == 0 })
+		if e.goal.Reroute != nil { // planRebalance finishes rebalances. Other evictions run until their goal is dropped.
 			e.done = e.hasNothingLeft() && !r.conditions.Upgrading
 		}
 	}
@@ -121,8 +125,8 @@ func (r *Reconciler) elapse(now time.Time) {
 	r.clock = now
 }
 
-// adopt replaces the goals and the conditions. It keeps the evictions whose goal still exists, begins one for each new goal, and ends the others.
-func (r *Reconciler) adopt(goals []Goal, c Conditions, now time.Time) {
+// setGoals replaces the goals and the conditions. It begins an eviction for each new goal, and ends the evictions whose goal has gone.
+func (r *Reconciler) setGoals(goals []Goal, c Conditions, now time.Time) {
 	routesChanged := c.Routes != r.conditions.Routes
 	upgradeEnded := r.conditions.Upgrading && !c.Upgrading
 	r.conditions = c
@@ -138,10 +142,10 @@ func (r *Reconciler) adopt(goals []Goal, c Conditions, now time.Time) {
 		e := withoutGoal[g.ID]
 		delete(withoutGoal, g.ID)
 		if e == nil {
-			e = r.begin(g, now)
+			e = r.beginEviction(g, now)
 		}
 		if routesChanged || upgradeEnded {
-			e.stale = true
+			e.queuesOutdated = true
 		}
 		r.updateGoal(e, g)
 		r.evictions = append(r.evictions, e)
@@ -154,11 +158,11 @@ func (r *Reconciler) adopt(goals []Goal, c Conditions, now time.Time) {
 	}
 }
 
-// expireInherited drops the unused progress of the previous process, inheritedFor after the first call or after the end of the upgrade.
+// expireInherited drops the previous process's unused progress, inheritedTTL after the first call or the end of the upgrade.
 func (r *Reconciler) expireInherited(now time.Time) {
 	isFirstCall := r.inheritedUntil.IsZero()
 	if isFirstCall || r.conditions.Upgrading {
-		r.inheritedUntil = now.Add(inheritedFor)
+		r.inheritedUntil = now.Add(inheritedTTL)
 		return
 	}
 	if now.After(r.inheritedUntil) {
@@ -166,35 +170,37 @@ func (r *Reconciler) expireInherited(now time.Time) {
 	}
 }
 
-// updateGoal gives an eviction the current version of its goal. Other CRLs or a new ban call for another scan.
+// updateGoal gives an eviction the current version of its goal. Changed CRLs or a new ban require another scan.
 func (r *Reconciler) updateGoal(e *eviction, g Goal) {
-	if !e.stale {
-		crlsChanged := e.goal.crls != g.crls
-		e.stale = crlsChanged || hasNewBan(&e.goal.bans, &g.bans)
+	if !e.queuesOutdated {
+		crlsChanged := e.goal.crlVersion != g.crlVersion
+		e.queuesOutdated = crlsChanged || hasNewBan(&e.goal.bans, &g.bans)
 	}
 	g.began = e.Began
 	e.goal = g
 
-	e.sample = nil
+	// The session monitor pauses the eviction if clients do not find their sessions in the upstream g.Cluster. That helps only while the
+	// old node works.
+	e.sessionMonitor = nil
 	pauseCanSaveSessions := g.Live && g.Cluster != ""
-	if pauseCanSaveSessions && r.path.SharesSessions(g.Cluster) {
-		e.sample = r.tracker.sampleOf(g.ID)
+	if pauseCanSaveSessions && r.dataPath.SharesSessions(g.Cluster) {
+		e.sessionMonitor = r.tracker.monitorOf(g.ID)
 	}
 }
 
-// begin returns the eviction for a new goal. It continues the progress that the previous process has made with that goal, if any.
-func (r *Reconciler) begin(g Goal, now time.Time) *eviction {
+// beginEviction returns the eviction for a new goal. It continues the previous process's progress with that goal, if any.
+func (r *Reconciler) beginEviction(g Goal, now time.Time) *eviction {
 	progress, inherited := r.inherited[g.ID]
 	if !inherited {
 		progress = Progress{Began: now, Over: g.Time, Remaining: g.Time}
 	}
 	delete(r.inherited, g.ID)
-	return &eviction{goal: g, Progress: progress, stale: true}
+	return &eviction{goal: g, Progress: progress, queuesOutdated: true}
 }
 
 // hasNewBan reports whether a ban has been added or renewed.
-func hasNewBan(before, now *intent.Bans) bool {
-	for filter, ban := range now.All() {
+func hasNewBan(before, after *intent.Bans) bool {
+	for filter, ban := range after.All() {
 		if earlier, _ := before.Of(filter); earlier.Stamp != ban.Stamp {
 			return true
 		}
@@ -202,12 +208,13 @@ func hasNewBan(before, now *intent.Bans) bool {
 	return false
 }
 
-// applyGuard pauses or resumes an eviction and each of its lanes.
+// applyGuard pauses or resumes an eviction and each of its queues.
 func (r *Reconciler) applyGuard(e *eviction) {
-	e.paused, _ = r.guard(&e.goal, "")
-	e.losing = r.judgeSample(e)
-	for _, l := range e.lanes {
-		l.paused, l.cause = r.guardLane(e, l.destination)
+	const noDestination = "" // Check only this process, not an upstream.
+	e.paused, _ = r.guard(&e.goal, noDestination)
+	e.sessionLossReason = r.checkSessionLoss(e)
+	for _, q := range e.queues {
+		q.paused, q.openBreaker = r.guardQueue(e, q.destination)
 	}
 }
 
@@ -215,8 +222,8 @@ func (r *Reconciler) hasGoal(id string) bool {
 	return slices.ContainsFunc(r.evictions, func(e *eviction) bool { return e.goal.ID == id })
 }
 
-func (r *Reconciler) hasLaneTo(upstream string) bool {
+func (r *Reconciler) hasQueueTo(upstream string) bool {
 	return slices.ContainsFunc(r.evictions, func(e *eviction) bool {
-		return slices.ContainsFunc(e.lanes, func(l *lane) bool { return l.destination == upstream })
+		return slices.ContainsFunc(e.queues, func(q *queue) bool { return q.destination == upstream })
 	})
 }

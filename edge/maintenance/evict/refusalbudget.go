@@ -6,8 +6,8 @@ import "time"
 const refusalsPerLogin = 8
 
 // refusalBudget limits how many refused live moves are blamed on their clients. An expired token and a failed user database cause the same
-// refusal, and only the login of another client tells them apart. A blamed client is disconnected if it keeps failing, so without a limit
-// a single login during an outage could cost all clients of a small node their connections.
+// refusal, and only the login of another client tells them apart. A blamed client is disconnected if it keeps failing. Without a limit,
+// one successful login during an outage would put the blame on every refused client, and could disconnect all clients of a small node.
 type refusalBudget struct {
 	remaining int
 	lastLogin time.Time // When the latest successful login of an evicted client began.
@@ -18,8 +18,8 @@ func (b *refusalBudget) addLogin(began time.Time) {
 	b.lastLogin = later(b.lastLogin, began)
 }
 
-// addRenewal adds the login of a client whose live move was rejected. That shows that such clients can reconnect, so the budget covers
-// at least as many as a [history] holds.
+// addRenewal adds the login of a client that has reconnected after its live move was rejected, probably with a renewed token. Reconnecting
+// evidently helps, so the budget rises to at least maxOutcomes, which covers all refusals that a breaker remembers.
 func (b *refusalBudget) addRenewal(began time.Time) {
 	b.addLogin(began)
 	b.remaining = max(b.remaining, maxOutcomes)

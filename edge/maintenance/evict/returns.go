@@ -9,149 +9,155 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// emptyMemory is how long EMQX keeps the session of an MQTT 3.1.1 client by default.
-const emptyMemory = 2 * time.Hour
+// emptySessionTTL is how long an [EmptySession] is remembered. It is EMQX's default session expiry for MQTT 3.1.1.
+const emptySessionTTL = 2 * time.Hour
 
-// EmptySession is what a live move has left on an endpoint that lacked the client's session. That endpoint will
-// tell the client that its session is present.
+// EmptySession is a new session that a failed live move has created on an endpoint that lacked the client's real one. That endpoint will
+// misleadingly report Session Present to the client.
 type EmptySession struct {
 	Endpoint string    `json:"endpoint"`
 	At       time.Time `json:"at"`
 }
 
-// Arrived takes note of a client that an upstream of this edge has accepted or refused. An evicted client is back once a new connection of it
-// has an endpoint other than the watched one that it has left. The logins of other clients are no evidence for a move: a monitor may have an
+// Arrived records a login that an upstream of this edge has accepted or refused. An evicted client is back once it has reconnected, unless
+// it has returned to the watched endpoint (the one being emptied) that holds its session.
+//
+// Clients that were not evicted are ignored. Their logins do not show that evicted clients are accepted: a monitoring tool may have an
 // account that works while the devices' user database is down.
 func (t *Tracker) Arrived(arrival served.Arrival) {
-	if !t.following.Load() {
+	if !t.checksArrivals.Load() {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	accepted := arrival.Endpoint != ""
-	a, known := t.away[arrival.Key]
+	client, known := t.clients[arrival.Key]
 	if !known {
 		return
 	}
-	isNewConnection := a.precedes(arrival)
-	atOldEndpoint := a.from != nil && a.from.Address == arrival.Endpoint
+	isNewConnection := client.isNewConnection(arrival)
+	atOldEndpoint := client.watchedEndpoint != nil && client.watchedEndpoint.Address == arrival.Endpoint
 	isBack := accepted && isNewConnection && !atOldEndpoint
 
-	// The previous process may have passed on a connection that was in a live move. Wherever it is now, the pool of that endpoint counts it.
-	if a.live && accepted && !isBack {
-		t.remove(arrival.Key, a)
+	// A connection that an upgrade hands over is reported as an arrival too. If it was in a live move, its client is still connected, and
+	// its endpoint's pool counts it, so there is no return to wait for.
+	if client.inLiveMove && accepted && !isBack {
+		t.remove(arrival.Key, client)
 		return
 	}
 	if !isNewConnection {
 		return
 	}
 	if !accepted {
-		t.noteRefused(a, arrival)
+		t.recordRefused(client, arrival)
 		return
 	}
-	if !a.back { // Its later logins are no longer part of the move.
-		t.noteAccepted(a, arrival.Upstream, outcome{client: arrival.Key, began: arrival.At})
+	if !client.back { // Logins after its return say nothing about the eviction.
+		t.recordAccepted(client, arrival.Upstream, outcome{client: arrival.Key, began: arrival.At})
 	}
 	if isBack {
-		t.returned(a, arrival, arrival.At)
+		t.recordReturn(client, arrival, arrival.At)
 	}
 }
 
-// ArrivedElsewhere takes note of a client that another edge or process has connected, at the time of the arrival or later.
+// ArrivedElsewhere records a login through another edge or process, which happened between arrival.At and now.
 func (t *Tracker) ArrivedElsewhere(arrival served.Arrival, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// An arrival before the closed connection says nothing, because that connection has taken the session over since.
-	if a, known := t.away[arrival.Key]; known && a.precedes(arrival) {
-		if a.isAwaited() { // Other edges do not name the upstream.
-			t.noteAccepted(a, cmp.Or(arrival.Upstream, a.from.Upstream), outcome{client: arrival.Key, began: now})
+	// A login that is older than the evicted connection is no return: that connection took the session over afterwards.
+	if client, known := t.clients[arrival.Key]; known && client.isNewConnection(arrival) {
+		if client.isAwaited() { // Other edges do not name the upstream.
+			t.recordAccepted(client, cmp.Or(arrival.Upstream, client.watchedEndpoint.Upstream), outcome{client: arrival.Key, began: now})
 		}
-		t.returned(a, arrival, now)
+		t.recordReturn(client, arrival, now)
 	}
 }
 
-// returned decides whether a client is back, late or has lost its session. It has arrived no later than latest. t.mu is held.
-func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) {
-	session := t.sessionFound(a, arrival)
+// recordReturn counts a reconnected client as back or, if its session is missing, as lost. If its old node had already
+// stopped, the client came too late to fetch the session, and counts as late. t.mu is held.
+func (t *Tracker) recordReturn(client evictedClient, arrival served.Arrival, arrivedBy time.Time) {
+	session := t.sessionFound(client, arrival)
 	lost := session == served.Missing
-	// For a client that is already back, the only news is that it had lost its session before that.
-	isEarlierLoss := lost && arrival.At.UnixNano() <= a.seen
-	if a.back && !isEarlierLoss {
+	// For a client that is already back, the only possible news is an earlier login, reported late, that found no session.
+	isEarlierLoss := lost && arrival.At.UnixNano() <= client.lastSeen
+	if client.back && !isEarlierLoss {
 		return
 	}
-	delete(t.empty, arrival.Key)
-	a.sample.arrived()
+	delete(t.emptySessions, arrival.Key)
+	client.sessionMonitor.removePending()
 	endpoint := cmp.Or(arrival.Name, arrival.Endpoint)
-	if lost && a.hasNodeStoppedBy(arrival.At) {
-		t.remove(arrival.Key, a)
-		a.from.Late = withOneMore(a.from.Late, endpoint)
+	if lost && client.hasNodeStoppedBy(arrival.At) {
+		t.remove(arrival.Key, client)
+		client.watchedEndpoint.Late = withOneMore(client.watchedEndpoint.Late, endpoint)
 		return
 	}
-	t.observe(a.sample, arrival.Endpoint, session, latest)
+	t.recordSession(client.sessionMonitor, arrival.Endpoint, session, arrivedBy)
 	if !lost {
-		t.markBack(arrival.Key, a, latest)
+		t.endWait(arrival.Key, client, arrivedBy)
 		return
 	}
-	t.remove(arrival.Key, a)
-	if a.from != nil {
-		a.from.Lost = withOneMore(a.from.Lost, endpoint)
+	t.remove(arrival.Key, client)
+	if client.watchedEndpoint != nil {
+		client.watchedEndpoint.Lost = withOneMore(client.watchedEndpoint.Lost, endpoint)
 	}
 }
 
 // sessionFound returns what an arrival shows about a client's session. That is what the endpoint has told the client, with two exceptions: a
 // session that has expired shows nothing, and an empty one that a live move has left there is missing. t.mu is held.
-func (t *Tracker) sessionFound(a absence, arrival served.Arrival) served.Session {
-	if a.hasExpired(arrival.At) {
-		return served.Untold
+func (t *Tracker) sessionFound(client evictedClient, arrival served.Arrival) served.Session {
+	if client.hasExpired(arrival.At) {
+		return served.Untold // Unknown.
 	}
-	if empty, exists := t.empty[arrival.Key]; exists && empty.Endpoint == arrival.Endpoint {
+	if empty, exists := t.emptySessions[arrival.Key]; exists && empty.Endpoint == arrival.Endpoint {
 		return served.Missing
 	}
 	return arrival.Session
 }
 
-// markBack ends the wait for a client. Only a client of a watched endpoint is remembered afterwards. t.mu is held.
-func (t *Tracker) markBack(key uint64, a absence, at time.Time) {
-	if a.from == nil {
-		t.remove(key, a)
+// endWait stops waiting for a client that has returned or whose session has expired. Only a client of a watched endpoint is remembered
+// afterwards. t.mu is held.
+func (t *Tracker) endWait(key uint64, client evictedClient, at time.Time) {
+	if client.watchedEndpoint == nil {
+		t.remove(key, client)
 		return
 	}
-	a.back = true
-	a.live = false
-	a.seen = at.UnixNano()
-	t.away[key] = a
-	a.from.Away--
-	if at.After(a.from.Returned) {
-		a.from.Returned = at
+	client.back = true
+	client.inLiveMove = false
+	client.lastSeen = at.UnixNano()
+	t.clients[key] = client
+	client.watchedEndpoint.Away--
+	if at.After(client.watchedEndpoint.Returned) {
+		client.watchedEndpoint.Returned = at
 	}
 }
 
-// leftEmpty notes that a live move has left an empty session. t.mu is held.
-func (t *Tracker) leftEmpty(key uint64, endpoint string, now time.Time) {
-	if t.empty == nil {
-		t.empty = make(map[uint64]EmptySession)
+// addEmptySession remembers an [EmptySession]. t.mu is held.
+func (t *Tracker) addEmptySession(key uint64, endpoint string, now time.Time) {
+	if t.emptySessions == nil {
+		t.emptySessions = make(map[uint64]EmptySession)
 	}
-	if len(t.empty) < maxOthers {
-		t.empty[key] = EmptySession{endpoint, now}
+	if len(t.emptySessions) < maxEmptySessions {
+		t.emptySessions[key] = EmptySession{Endpoint: endpoint, At: now}
 	}
 }
 
-// observe takes note of what an endpoint has told a moved client. The sample may be nil. t.mu is held.
-func (t *Tracker) observe(s *sample, endpoint string, found served.Session, now time.Time) {
-	if s == nil {
+// recordSession tells a monitor, which may be nil, whether an endpoint has found a moved client's session. t.mu is held.
+func (t *Tracker) recordSession(monitor *sessionMonitor, endpoint string, found served.Session, now time.Time) {
+	if monitor == nil {
 		return
 	}
 	switch found {
 	case served.Untold:
-		s.breaker.recordInconclusive(false, now)
+		const failed = false
+		monitor.breaker.rescheduleTrial(failed, now)
 	case served.Missing:
-		s.breaker.record(outcome{endpoint: endpoint, began: now, reason: served.SessionMissing}, now)
+		monitor.breaker.record(outcome{endpoint: endpoint, began: now, reason: served.SessionMissing}, now)
 	case served.Resumed:
-		hasJoinedCluster := slices.Contains(s.breaker.failingEndpoints(), endpoint)
-		if hasJoinedCluster { // EMQX drops the sessions of a node when it joins its cluster.
-			maps.DeleteFunc(t.empty, func(_ uint64, e EmptySession) bool { return e.Endpoint == endpoint })
+		lackedSessionsUntilNow := slices.Contains(monitor.breaker.failingEndpoints(), endpoint)
+		if lackedSessionsUntilNow { // Its node must have joined the cluster, and EMQX drops a node's sessions when it joins.
+			maps.DeleteFunc(t.emptySessions, func(_ uint64, e EmptySession) bool { return e.Endpoint == endpoint })
 		}
-		s.Back++
-		s.breaker.record(outcome{endpoint: endpoint, began: now}, now)
+		monitor.Back++
+		monitor.breaker.record(outcome{endpoint: endpoint, began: now}, now)
 	}
 }

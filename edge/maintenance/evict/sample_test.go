@@ -44,7 +44,7 @@ func wantLost(t *testing.T, tracker *Tracker, want map[string]int) {
 }
 
 func TestADrainOfAnySpeedPausesWhenSessionsAreLost(t *testing.T) {
-	for over, lost := range map[time.Duration]int{0: firstSessions, time.Second: firstSessions, 100 * time.Second: minMisses} {
+	for over, lost := range map[time.Duration]int{0: firstSessions, time.Second: firstSessions, 100 * time.Second: minHarmfulFailures} {
 		r := sessionRig(t, 100, over)
 		r.runReturning(20*time.Second, "b:1", served.Missing)
 		r.wantOpen("a:1", 100-lost)
@@ -175,7 +175,7 @@ func TestTheEmptySessionOfAFailedLiveMoveDoesNotCountAsFound(t *testing.T) {
 	}
 	r.run(time.Second)
 	r.moveLive = false // They reconnect at their next turn.
-	r.run(firstRetry)
+	r.run(minRetryDelay)
 	r.wantOpen("a:1", 0)
 	next := handOver(t, r.tracker, r.now)
 	next.Arrived(served.Arrival{Key: 1, At: r.now, Endpoint: "b:1", Session: served.Resumed})

@@ -9,26 +9,33 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// pairSize is the size of the key of a client with a time. For an absence, that is when its connection was accepted.
-const pairSize = 16
+const (
+	// There may be a million clients, so the []byte fields below hold binary entries: a client's 8-byte key and an 8-byte time. Except in
+	// Expiries, the time is when the evicted connection was accepted.
+	entrySize = 16
+	// maxSavedPerMonitor limits the clients in savedMonitor.Keys. A breaker needs only a sample of them.
+	maxSavedPerMonitor = maxSampledClients
+)
 
-// SavedTracker is the state of a [Tracker] for the next process.
+// SavedTracker is the state of a [Tracker] in an upgrade. With it, the next process keeps waiting for evicted clients to reconnect, and
+// keeps the circuit breakers that pause evictions for refused logins or lost sessions.
 type SavedTracker struct {
-	Endpoints []savedTally             `json:"endpoints,omitempty"`
-	Others    []byte                   `json:"others,omitempty"`  // The absences without a session.
-	Live      []uint64                 `json:"live,omitempty"`    // The keys of the absences that are live moves.
-	Excused   []uint64                 `json:"excused,omitempty"` // The keys of those whose refusals do not count.
-	Refused   []uint64                 `json:"refused,omitempty"` // The keys of those whose refusals have been counted.
-	Refusals  map[string]savedRefusals `json:"refusals,omitempty"`
-	Samples   []savedSample            `json:"samples,omitempty"`
-	Empty     map[uint64]EmptySession  `json:"empty,omitempty"`
-	// Expiries has the key and the end of each session that expires.
+	Endpoints []savedEndpoint          `json:"endpoints,omitempty"`
+	Others    []byte                   `json:"others,omitempty"`   // Evicted clients from other endpoints, or without a persistent session.
+	Live      []uint64                 `json:"live,omitempty"`     // The keys of the clients in a live move.
+	Excused   []uint64                 `json:"excused,omitempty"`  // The keys of clients that are to blame for their refused logins.
+	Refused   []uint64                 `json:"refused,omitempty"`  // The keys of clients whose refused login has been counted.
+	Refusals  map[string]savedRefusals `json:"refusals,omitempty"` // By upstream.
+	Samples   []savedMonitor           `json:"samples,omitempty"`  // The session monitors.
+	Empty     map[uint64]EmptySession  `json:"empty,omitempty"`    // Sessions that failed live moves have created, by client key.
+	// Expiries has an entry with the expiry time for each session that expires.
 	Expiries []byte `json:"expiries,omitempty"`
 }
 
+// savedRefusals is an upstream's breaker for refused logins.
 type savedRefusals struct {
 	Outcomes []savedOutcome `json:"outcomes"`       // The oldest first.
-	Trial    time.Time      `json:"trial,omitzero"` // The next trial is due trialInterval later.
+	Trial    time.Time      `json:"trial,omitzero"` // The time of the breaker's next trial, minus trialInterval.
 }
 
 type savedOutcome struct {
@@ -37,112 +44,116 @@ type savedOutcome struct {
 	Refused bool      `json:"refused,omitempty"`
 }
 
-type savedSample struct {
-	sample
-	Misses map[string]int `json:"misses,omitempty"` // How many sessions each endpoint has lacked since it last found one.
+// savedMonitor is the check for lost sessions of one eviction.
+type savedMonitor struct {
+	sessionMonitor
+	Misses map[string]int `json:"misses,omitempty"` // By endpoint, how many clients in a row found no session there.
 	trialSchedule
-	Goal string `json:"goal"`
-	Keys []byte `json:"keys,omitempty"` // Up to maxOthers of its absences, encoded as savedTally.Absences.
+	Goal string `json:"goal"`           // The eviction's [Goal].ID.
+	Keys []byte `json:"keys,omitempty"` // Its clients that have not reconnected yet.
 }
 
-type savedTally struct {
+// savedEndpoint is an endpoint that is being emptied, with the evicted clients that had a session there.
+type savedEndpoint struct {
 	Count
-	Absences []byte `json:"absences,omitempty"` // They are binary, because there may be a million.
-	Back     []byte `json:"back,omitempty"`     // Those that are back. They are apart, because older versions would wait for them.
+	Absences []byte `json:"absences,omitempty"` // The clients that have not reconnected yet.
+	// Back has the clients that have reconnected, or whose session has expired. In Absences, older versions would wait for them.
+	Back []byte `json:"back,omitempty"`
 }
 
 // Save returns the state of the tracker.
 func (t *Tracker) Save() SavedTracker {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s := SavedTracker{Refusals: make(map[string]savedRefusals), Empty: maps.Clone(t.empty)}
-	absences := make(map[*tally][]byte)
-	back := make(map[*tally][]byte)
-	sampled := make(map[*sample][]byte)
-	for key, a := range t.away {
-		if a.back {
-			back[a.from] = appendPair(back[a.from], key, a.accepted)
+	s := SavedTracker{Refusals: make(map[string]savedRefusals), Empty: maps.Clone(t.emptySessions)}
+	away := make(map[*endpointCounts][]byte)
+	back := make(map[*endpointCounts][]byte)
+	monitored := make(map[*sessionMonitor][]byte)
+	for key, client := range t.clients {
+		if client.back {
+			back[client.watchedEndpoint] = appendEntry(back[client.watchedEndpoint], key, client.acceptedAt)
 		} else {
-			absences[a.from] = appendPair(absences[a.from], key, a.accepted)
+			away[client.watchedEndpoint] = appendEntry(away[client.watchedEndpoint], key, client.acceptedAt)
 		}
-		if a.live {
+		if client.inLiveMove {
 			s.Live = append(s.Live, key)
 		}
-		if a.excused {
+		if client.excused {
 			s.Excused = append(s.Excused, key)
 		}
-		if a.refused {
+		if client.refused {
 			s.Refused = append(s.Refused, key)
 		}
-		if a.expires != 0 {
-			s.Expiries = appendPair(s.Expiries, key, a.expires)
+		if client.expires != 0 {
+			s.Expiries = appendEntry(s.Expiries, key, client.expires)
 		}
-		pendingInSample := a.sample != nil && !a.back
-		if pendingInSample && len(sampled[a.sample]) < maxOthers*pairSize {
-			sampled[a.sample] = appendPair(sampled[a.sample], key, a.accepted)
+		pendingInMonitor := client.sessionMonitor != nil && !client.back
+		if pendingInMonitor && len(monitored[client.sessionMonitor]) < maxSavedPerMonitor*entrySize {
+			monitored[client.sessionMonitor] = appendEntry(monitored[client.sessionMonitor], key, client.acceptedAt)
 		}
 	}
-	s.Others = absences[nil]
+	s.Others = away[nil]
 	for _, counts := range t.watched {
-		s.Endpoints = append(s.Endpoints, savedTally{counts.snapshot(), absences[counts], back[counts]})
+		s.Endpoints = append(s.Endpoints, savedEndpoint{Count: counts.snapshot(), Absences: away[counts], Back: back[counts]})
 	}
-	for about, b := range t.breakers {
-		if about.fault == refusesLogins {
-			s.Refusals[about.upstream] = b.saveRefusals()
+	for key, b := range t.breakers {
+		if key.fault == refusedLoginsFault {
+			s.Refusals[key.upstream] = b.saveRefusals()
 		}
 	}
-	for goal, one := range t.samples {
-		saved := savedSample{sample: *one, Goal: goal, Keys: sampled[one]}
-		saved.Misses, saved.trialSchedule = one.breaker.saveMisses()
+	for goal, monitor := range t.monitors {
+		saved := savedMonitor{sessionMonitor: *monitor, Goal: goal, Keys: monitored[monitor]}
+		saved.Misses, saved.trialSchedule = monitor.breaker.saveMisses()
 		s.Samples = append(s.Samples, saved)
 	}
 	return s
 }
 
-// Restore continues to follow the clients that the previous process has evicted. Call it before the tracker is used.
+// Restore continues to track the clients that the previous process has evicted. Call it before the tracker is used.
 func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.empty = s.Empty
-	t.samples = make(map[string]*sample)
-	samples := make(map[uint64]*sample) // By the key of the client.
+	t.emptySessions = s.Empty
+	t.monitors = make(map[string]*sessionMonitor)
+	monitorByClient := make(map[uint64]*sessionMonitor)
 	for _, saved := range s.Samples {
 		saved.breaker = saved.restoreBreaker(now)
-		t.samples[saved.Goal] = &saved.sample
-		for key := range pairs(saved.Keys) {
-			samples[key] = &saved.sample
+		t.monitors[saved.Goal] = &saved.sessionMonitor
+		for key := range decodeEntries(saved.Keys) {
+			monitorByClient[key] = &saved.sessionMonitor
 		}
 	}
-	expiries := maps.Collect(pairs(s.Expiries))
+	expiries := maps.Collect(decodeEntries(s.Expiries))
 	live := setOf(s.Live)
 	excused := setOf(s.Excused)
 	refused := setOf(s.Refused)
-	restore := func(from *tally, absences []byte, back bool) {
-		for key, accepted := range pairs(absences) {
-			t.add(key, absence{
-				from: from, sample: samples[key], accepted: accepted, seen: now.UnixNano(), expires: expiries[key],
-				live: live[key], back: back, excused: excused[key], refused: refused[key],
+	restore := func(from *endpointCounts, entries []byte, back bool) {
+		for key, accepted := range decodeEntries(entries) {
+			t.add(key, evictedClient{
+				watchedEndpoint: from, sessionMonitor: monitorByClient[key],
+				acceptedAt: accepted, lastSeen: now.UnixNano(), expires: expiries[key],
+				inLiveMove: live[key], back: back, excused: excused[key], refused: refused[key],
 			})
 		}
 	}
 	for _, saved := range s.Endpoints {
-		counts := t.watch(saved.Watched, nil)
+		counts := t.addWatched(saved.Watched, nil)
 		restore(counts, saved.Absences, false)
 		restore(counts, saved.Back, true)
-		counts.Count = saved.Count // It includes the clients beyond the limit.
+		counts.Count = saved.Count // It includes the clients beyond maxWatchedClients, which have no entries.
 	}
 	restore(nil, s.Others, false)
 	for upstream, r := range s.Refusals {
-		r.restore(t.breakerOfLocked(refusesLogins, upstream))
+		r.restore(t.breakerOfLocked(refusedLoginsFault, upstream))
 	}
 }
 
-// EmptySessions returns the empty sessions that live moves have left, by the key of the client. They are part of [Tracker.Save], but moves that
-// are in flight then add more.
+// EmptySessions returns the sessions that failed live moves have created by accident, by client key. [Tracker.Save] includes them, but
+// moves in flight can add more, so an upgrade passes them on again later.
 func (t *Tracker) EmptySessions() map[uint64]EmptySession {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return maps.Clone(t.empty)
+	return maps.Clone(t.emptySessions)
 }
 
 // AddEmptySessions takes the result of [Tracker.EmptySessions] from the previous process.
@@ -150,7 +161,7 @@ func (t *Tracker) AddEmptySessions(sessions map[uint64]EmptySession) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for key, e := range sessions {
-		t.leftEmpty(key, e.Endpoint, e.At)
+		t.addEmptySession(key, e.Endpoint, e.At)
 	}
 }
 
@@ -158,7 +169,7 @@ func (b *breaker) saveRefusals() (saved savedRefusals) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, o := range b.history.recent {
-		saved.Outcomes = append(saved.Outcomes, savedOutcome{o.client, o.began, o.failed()})
+		saved.Outcomes = append(saved.Outcomes, savedOutcome{Key: o.client, At: o.began, Refused: o.failed()})
 	}
 	if !b.trials.Next.IsZero() {
 		saved.Trial = b.trials.Next.Add(-trialInterval)
@@ -188,10 +199,10 @@ func (b *breaker) saveMisses() (map[string]int, trialSchedule) {
 	return misses, b.trials
 }
 
-func (s savedSample) restoreBreaker(now time.Time) *breaker {
-	b := &breaker{fault: lacksSessions, trials: s.trialSchedule}
+func (s savedMonitor) restoreBreaker(now time.Time) *breaker {
+	b := &breaker{fault: missingSessionsFault, trials: s.trialSchedule}
 	for endpoint, misses := range s.Misses {
-		for range min(misses, minMisses) {
+		for range min(misses, minHarmfulFailures) {
 			b.history.consecutive = append(b.history.consecutive, outcome{endpoint: endpoint, began: now, reason: served.SessionMissing})
 		}
 	}
@@ -206,21 +217,20 @@ func setOf(keys []uint64) map[uint64]bool {
 	return set
 }
 
-func appendPair(b []byte, key uint64, at int64) []byte {
+func appendEntry(b []byte, key uint64, at int64) []byte {
 	b = binary.BigEndian.AppendUint64(b, key)
 	return binary.BigEndian.AppendUint64(b, uint64(at))
 }
 
-// pairs decodes what appendPair has encoded.
-func pairs(b []byte) iter.Seq2[uint64, int64] {
+func decodeEntries(b []byte) iter.Seq2[uint64, int64] {
 	return func(yield func(uint64, int64) bool) {
-		for len(b) >= pairSize {
+		for len(b) >= entrySize {
 			key := binary.BigEndian.Uint64(b)
 			at := int64(binary.BigEndian.Uint64(b[8:]))
 			if !yield(key, at) {
 				return
 			}
-			b = b[pairSize:]
+			b = b[entrySize:]
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// search collects the connections of one eviction during a scan.
+// search collects the connections of one eviction during a scan. One scan over all connections serves several searches.
 type search struct {
 	*eviction
 	found map[string][]served.Conn // By destination.
@@ -20,11 +20,11 @@ type search struct {
 // planSearch returns the search that an eviction needs now, or nil. For a rebalance it also updates the progress.
 func (r *Reconciler) planSearch(e *eviction, now time.Time) *search {
 	if e.goal.Rebalance != nil {
-		quota := e.planRebalance(r.path, now)
+		quota := e.planRebalance(r.dataPath, now)
 		if quota == nil {
 			return nil
 		}
-		return &search{eviction: e, quota: quota, live: r.path.MovesLive(e.goal.Rebalance.Upstream)}
+		return &search{eviction: e, quota: quota, live: r.dataPath.MovesLive(e.goal.Rebalance.Upstream)}
 	}
 	if r.conditions.Upgrading && !e.mayScanDuringUpgrade() {
 		return nil
@@ -41,7 +41,7 @@ func (r *Reconciler) scan(searches []*search, now time.Time) {
 	byEndpoint := make(map[string][]*search)
 	var others []*search
 	for _, s := range searches {
-		s.unsettled = false
+		s.awaitsSetup = false
 		if address := s.goal.Place.Address; address != "" {
 			byEndpoint[address] = append(byEndpoint[address], s)
 		} else {
@@ -49,7 +49,7 @@ func (r *Reconciler) scan(searches []*search, now time.Time) {
 		}
 	}
 	var info served.Info
-	for c := range r.path.Conns() {
+	for c := range r.dataPath.Conns() {
 		info = c.Info()
 		for _, s := range byEndpoint[info.Endpoint] {
 			s.consider(c, &info)
@@ -70,8 +70,8 @@ func (r *Reconciler) queueFound(s *search, now time.Time) {
 		return
 	}
 	s.refill(s.found, now)
-	for _, l := range s.lanes { // Connections are listed by age, and neighbours often belong to one site or application.
-		r.random.Shuffle(len(l.queue), func(i, j int) { l.queue[i], l.queue[j] = l.queue[j], l.queue[i] })
+	for _, q := range s.queues { // Connections are listed by age, and neighbours often belong to one site or application.
+		r.random.Shuffle(len(q.pending), func(i, j int) { q.pending[i], q.pending[j] = q.pending[j], q.pending[i] })
 	}
 }
 
@@ -83,7 +83,7 @@ func (s *search) consider(c served.Conn, info *served.Info) {
 	}
 	destination, selected := s.goal.selects(c, info)
 	if !selected {
-		s.unsettled = s.unsettled || s.waitsForSetup(info)
+		s.awaitsSetup = s.awaitsSetup || s.waitsForSetup(info)
 		return
 	}
 	if isRebalance {
@@ -97,12 +97,12 @@ func (s *search) consider(c served.Conn, info *served.Info) {
 }
 
 func (s *search) addCandidate(c served.Conn, info *served.Info) {
-	movable := s.live && ownObstacle(c) == ""
+	movable := s.live && lastingObstacle(c) == ""
 	s.candidates = append(s.candidates, candidate{
-		conn:     c,
-		endpoint: info.Endpoint,
-		rank:     rankOf(movable, info.Persistent),
-		since:    info.Since.UnixNano(),
-		found:    len(s.candidates),
+		conn:      c,
+		endpoint:  info.Endpoint,
+		rank:      rankOf(movable, info.Persistent),
+		since:     info.Since.UnixNano(),
+		scanOrder: len(s.candidates),
 	})
 }

@@ -12,8 +12,8 @@ const hungFor = 10 * time.Second
 
 // takeoverTimeouts detects a hung node. It holds the live moves that have timed out waiting for the node since it last responded to one.
 type takeoverTimeouts struct {
-	moves  []outcome
-	latest time.Time // When the latest of them timed out.
+	timedOutClients []outcome
+	latest          time.Time // When the latest of them timed out.
 }
 
 // record adds a live move that has timed out, and forgets all timeouts if the node has responded. A client stays connected after a timeout
@@ -22,9 +22,9 @@ func (t *takeoverTimeouts) record(a *attempt, now time.Time) {
 	timedOut := a.result.Reason == served.OldNodeSilent
 	respondedLate := timedOut && a.result.Outcome == served.Stayed
 	if a.result.Outcome == served.Moved || respondedLate {
-		t.moves = nil
+		t.timedOutClients = nil
 	} else if timedOut {
-		t.moves = appendOutcome(t.moves, a.outcome())
+		t.timedOutClients = appendOutcome(t.timedOutClients, a.outcome())
 		t.latest = now
 	}
 }
@@ -32,5 +32,5 @@ func (t *takeoverTimeouts) record(a *attempt, now time.Time) {
 // isHung reports whether enough clients have timed out in a row, the latest of them within hungFor. The timeouts themselves do not expire,
 // so after that time a single further one makes the node count as hung again.
 func (t *takeoverTimeouts) isHung(now time.Time) bool {
-	return len(t.moves) >= minMisses && now.Sub(t.latest) < hungFor
+	return len(t.timedOutClients) >= minHarmfulFailures && now.Sub(t.latest) < hungFor
 }

@@ -11,68 +11,77 @@ import (
 )
 
 const (
-	// maxSessions limits the evicted clients with a session that are away at one time, to about 90 MB. More of them count as never having come back.
-	maxSessions = 1 << 20
-	// maxOthers limits the other evicted clients. They are followed only to notice refusals, for which a sample is enough.
-	maxOthers = 1 << 14
-	// otherMemory is how long those are followed after their latest attempt to connect, and how long a client that is back is remembered.
-	otherMemory = 2 * time.Minute
+	// maxWatchedClients limits the tracked clients with a session on a watched endpoint, to about 90 MB. Further ones never count as back.
+	maxWatchedClients = 1 << 20
+	// maxSampledClients limits the other evicted clients. They are tracked only for the breakers, which need no more than a sample.
+	maxSampledClients = 1 << 14
+	// maxEmptySessions limits the remembered sessions that failed live moves have created by accident; see [EmptySession].
+	maxEmptySessions = maxSampledClients
+	// clientRetention is how long after lastSeen a client is remembered if no drain waits for it.
+	clientRetention = 2 * time.Minute
+	// watchRetention is how long [Tracker.Watch] keeps an endpoint that it is no longer given, if clients are still away.
+	watchRetention = clientRetention
 )
 
-// Tracker follows evicted clients until they are back. It is safe for concurrent use, and its zero value is ready.
+// Tracker follows evicted clients until they have reconnected. It is safe for concurrent use, and its zero value is ready.
 //
-// EMQX keeps a persistent session on its node until the client has connected to another one. So the clients with such a session are counted for each endpoint
-// that is watched, which is one that is about to be switched off.
+// EMQX keeps a persistent session on its node until the client has connected to another one. So the Tracker counts the sessions that remain
+// on each watched endpoint, which is one whose clients have to leave. It also reports refused logins to circuit breakers, and lost sessions
+// to session monitors. Both can pause an eviction.
 type Tracker struct {
-	following atomic.Bool // It keeps the lock off the path of connections while no client is away.
+	checksArrivals atomic.Bool // While it is false, no client is tracked, and Arrived skips the lock.
 
-	mu         sync.Mutex
-	away       map[uint64]absence // By the key of the client.
-	sessions   int                // How many of those belong to a watched endpoint.
-	watched    map[intent.Place]*tally
-	breakers   map[breakerKey]*breaker
-	samples    map[string]*sample      // By the ID of the goal.
-	empty      map[uint64]EmptySession // By the key of the client.
-	nextSweep  time.Time
-	swept      time.Time
-	nextExpiry int64 // When the first session on a watched endpoint expires, or 0.
+	mu             sync.Mutex
+	clients        map[uint64]evictedClient // By the key of the client.
+	watchedClients int                      // How many of those belong to a watched endpoint.
+	watched        map[intent.Place]*endpointCounts
+	breakers       map[breakerKey]*breaker
+	monitors       map[string]*sessionMonitor // By the eviction's [Goal].ID.
+	emptySessions  map[uint64]EmptySession    // By the key of the client.
+	nextSweep      time.Time
+	lastSweep      time.Time
+	nextExpiry     int64 // When the first session on a watched endpoint expires, or 0.
 }
 
-// absence is an evicted client. Its times are in nanoseconds since the epoch.
-type absence struct {
-	from     *tally  // Nil unless it has left a session on a watched endpoint.
-	sample   *sample // Nil unless its eviction pauses for lost sessions.
-	accepted int64   // When its closed connection had been accepted.
-	seen     int64   // When it was evicted, last refused, or known to be back.
-	expires  int64   // When its session expires, or 0.
-	live     bool    // It is in a live move, so it may still have that connection.
-	// back is set if it has returned or its session has expired. It is remembered, because another edge may yet report an earlier return without
-	// the session. That return has created an empty session, which every later one finds.
+// evictedClient is a tracked client. Its times are in nanoseconds since the epoch.
+type evictedClient struct {
+	watchedEndpoint *endpointCounts // Nil unless it has left a session on a watched endpoint.
+	sessionMonitor  *sessionMonitor // Nil unless losing its session can pause its eviction.
+	acceptedAt      int64           // When its evicted connection was accepted.
+	lastSeen        int64           // When it was evicted, last refused, or known to be back.
+	expires         int64           // When its session expires, or 0.
+	inLiveMove      bool            // Its live move is in flight, so it may still be connected.
+	// back is set if it has returned or its session has expired. It is still remembered, because Session Present does not prove that the
+	// session survived. Another edge may yet report an earlier login that found no session, and so created an empty one.
 	back bool
-	// excused is set if its refusals are known to be its own, so that they do not count for the guard.
-	excused  bool
-	refused  bool // Its refusal has been counted. A few clients that keep trying must not displace all others from the history.
-	rejected bool // It was closed because its live move was rejected.
+	// excused is set if the client itself is the cause of its refused logins, so the breaker ignores them.
+	excused      bool
+	refused      bool // Its refusal has been counted. A few clients that keep trying must not fill the breaker's history.
+	moveRejected bool // It was closed because its live move was rejected.
 }
 
-// precedes reports whether the evicted connection was accepted before an arrival, so that the arrival is that of a new connection.
-func (a absence) precedes(arrival served.Arrival) bool { return a.accepted < arrival.At.UnixNano() }
+// isNewConnection reports whether the evicted connection is older than an arrival, which is then a new connection.
+func (c evictedClient) isNewConnection(arrival served.Arrival) bool {
+	return c.acceptedAt < arrival.At.UnixNano()
+}
 
 // hasExpired reports whether the client's session has expired by a time.
-func (a absence) hasExpired(at time.Time) bool { return a.expires != 0 && a.expires <= at.UnixNano() }
+func (c evictedClient) hasExpired(at time.Time) bool {
+	return c.expires != 0 && c.expires <= at.UnixNano()
+}
 
 // hasNodeStoppedBy reports whether the node with the client's session has stopped by a time.
-func (a absence) hasNodeStoppedBy(at time.Time) bool {
-	return a.from != nil && !a.from.Stopped.IsZero() && !at.Before(a.from.Stopped)
+func (c evictedClient) hasNodeStoppedBy(at time.Time) bool {
+	return c.watchedEndpoint != nil && !c.watchedEndpoint.Stopped.IsZero() && !at.Before(c.watchedEndpoint.Stopped)
 }
 
 // isAwaited reports whether the client's session is still on a watched endpoint, whose drain waits for it.
-func (a absence) isAwaited() bool { return a.from != nil && !a.back }
+func (c evictedClient) isAwaited() bool { return c.watchedEndpoint != nil && !c.back }
 
 // Watched is an endpoint whose sessions are counted.
 type Watched struct {
 	intent.Place
-	Name string `json:"name,omitempty"` // The pool forgets it with the last connection.
+	Name string `json:"name,omitempty"` // A copy, because the pool may forget it with the endpoint's last connection.
 	Node string `json:"node,omitempty"`
 }
 
@@ -93,9 +102,10 @@ type Count struct {
 	Late map[string]int `json:"late,omitempty"`
 	// Stopped is when the endpoint first seemed to have stopped after its latest eviction, or zero.
 	Stopped time.Time `json:"stopped,omitzero"`
-	// Returned is when the latest client became known to be back. Other edges have to be asked about the time until then.
+	// Returned is the latest time at which a client became known to be back, or its session to have expired. The other edges' logins up to
+	// then must be fetched, because they may reveal lost sessions.
 	Returned time.Time `json:"returned,omitzero"`
-	// Opaque is the number of closed connections of which it is unknown whether they had a session.
+	// Opaque is the number of closed connections that mqedge did not parse, so it is unknown whether they had a session.
 	Opaque int `json:"opaque,omitempty"`
 	// Closed is the number of connections that evictions have closed, with or without a persistent session. It tells a command whether Away
 	// is a small or a large share of the endpoint's clients.
@@ -104,8 +114,8 @@ type Count struct {
 	Results *LiveStats `json:"live,omitempty"`
 }
 
-// tally is the count of a watched endpoint. The lock of the tracker guards it.
-type tally struct {
+// endpointCounts is the count of a watched endpoint. Tracker.mu protects it.
+type endpointCounts struct {
 	Count
 	wanted  time.Time // When it was last among the endpoints to watch.
 	dropped bool      // It is no longer watched, so the next sweep forgets its clients.
@@ -119,16 +129,16 @@ func (t *Tracker) Watch(places []Watched, now time.Time) {
 	before := t.watched
 	t.watched = nil
 	for _, p := range places {
-		t.watch(p, before[p.Place]).wanted = now
+		t.addWatched(p, before[p.Place]).wanted = now
 	}
 	droppedSome := false
 	for place, counts := range before {
 		if t.watched[place] != nil {
 			continue
 		}
-		wantedLately := now.Sub(counts.wanted) < otherMemory
+		wantedLately := now.Sub(counts.wanted) < watchRetention
 		if counts.Away > 0 && wantedLately {
-			t.watch(counts.Watched, counts)
+			t.addWatched(counts.Watched, counts)
 			// A later drain reports only its own results and losses. If it inherited Closed, its absent clients would seem a smaller share.
 			counts.Closed = 0
 			counts.Results = nil
@@ -144,13 +154,13 @@ func (t *Tracker) Watch(places []Watched, now time.Time) {
 	}
 }
 
-// watch adds an endpoint, with its counts if it has any. t.mu is held.
-func (t *Tracker) watch(p Watched, counts *tally) *tally {
+// addWatched adds an endpoint with its counts, which it creates if they are nil. t.mu is held.
+func (t *Tracker) addWatched(p Watched, counts *endpointCounts) *endpointCounts {
 	if counts == nil {
-		counts = &tally{Count: Count{Watched: p}}
+		counts = &endpointCounts{Count: Count{Watched: p}}
 	}
 	if t.watched == nil {
-		t.watched = make(map[intent.Place]*tally)
+		t.watched = make(map[intent.Place]*endpointCounts)
 	}
 	t.watched[p.Place] = counts
 	return counts
@@ -167,12 +177,12 @@ func (t *Tracker) NoteStops(endpoints []intent.EndpointState, now time.Time) {
 	}
 }
 
-// Expects reports whether a client is away whose session matters, to a watched endpoint or to the guard.
+// Expects reports whether a client is away whose session matters, to a watched endpoint or to a session monitor.
 func (t *Tracker) Expects() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, s := range t.samples {
-		if s.Pending > 0 && len(t.away) > 0 {
+	for _, s := range t.monitors {
+		if s.Pending > 0 && len(t.clients) > 0 {
 			return true
 		}
 	}
@@ -197,14 +207,14 @@ func (t *Tracker) Counts() (counts []Count) {
 }
 
 // isEmpty reports whether nothing has been counted for an endpoint.
-func (c *tally) isEmpty() bool {
+func (c *endpointCounts) isEmpty() bool {
 	hasClients := c.Away+c.Opaque+c.Closed+len(c.Lost)+len(c.Late) > 0
 	hasReturns := !c.Returned.IsZero()
 	return !hasClients && !hasReturns && c.Results == nil
 }
 
 // countEviction counts a client that is about to leave the endpoint.
-func (c *tally) countEviction(info *served.Info, live bool) {
+func (c *endpointCounts) countEviction(info *served.Info, live bool) {
 	c.Stopped = time.Time{} // The node has a client, so it has started again, or has never stopped.
 	if info.Opaque {
 		c.Opaque++
@@ -224,18 +234,20 @@ func withOneMore(missing map[string]int, endpoint string) map[string]int {
 }
 
 // snapshot returns a copy that shares nothing which may change. The lock of the tracker is held.
-func (c *tally) snapshot() Count {
+func (c *endpointCounts) snapshot() Count {
 	count := c.Count
 	count.Lost = maps.Clone(c.Lost)
 	count.Late = maps.Clone(c.Late)
 	return count
 }
 
-// evicted is called before a client's connection is closed. The sample may be nil.
-func (t *Tracker) evicted(info *served.Info, s *sample, now time.Time) { t.follow(info, s, false, now) }
+// trackClose is called before a client's connection is closed. monitor may be nil.
+func (t *Tracker) trackClose(info *served.Info, monitor *sessionMonitor, now time.Time) {
+	t.track(info, monitor, false, now)
+}
 
-// count adds the result of a live move to its endpoint, if that is watched.
-func (t *Tracker) count(from intent.Place, result served.MoveResult) {
+// countEndpointResult adds the result of a live move to its endpoint, if that is watched.
+func (t *Tracker) countEndpointResult(from intent.Place, result served.MoveResult) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	counts := t.watched[from]
@@ -249,118 +261,118 @@ func (t *Tracker) count(from intent.Place, result served.MoveResult) {
 	counts.Results = new(results.with(result)) // Snapshots share the old value, so it must not change.
 }
 
-// movingLive is called before a live move. The client counts as away until [Tracker.settled] is called.
-func (t *Tracker) movingLive(info *served.Info, s *sample, now time.Time) {
-	t.follow(info, s, true, now)
+// trackMove is called before a live move. The client counts as away until [Tracker.finishMove] is called.
+func (t *Tracker) trackMove(info *served.Info, monitor *sessionMonitor, now time.Time) {
+	t.track(info, monitor, true, now)
 }
 
-// settled is called after a live move.
-func (t *Tracker) settled(a *attempt, now time.Time) {
+func (t *Tracker) finishMove(a *attempt, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if a.persistent && a.result.Outcome != served.Ended {
-		a.sample.arrived()
+	stillConnected := a.result.Outcome != served.Ended // It has moved or stayed, so no reconnect will follow.
+	if a.persistent && stillConnected {
+		a.sessionMonitor.removePending()
 	}
-	t.observeMove(a.id.key, a.sample, a.result, now)
-	t.endMove(a.id, a.result.Outcome, now)
+	t.recordSessionOfMove(a.id.clientKey, a.sessionMonitor, a.result, now)
+	t.updateClientAfterMove(a.id, a.result.Outcome, now)
 }
 
-// observeMove notes what a live move has shown about the client's session. A move succeeds only if the session is found, even if that is
-// not persistent. t.mu is held.
-func (t *Tracker) observeMove(key uint64, s *sample, result served.MoveResult, now time.Time) {
+// recordSessionOfMove notes what a live move has shown about the client's session. A move succeeds only if the session is found,
+// even a non-persistent one. t.mu is held.
+func (t *Tracker) recordSessionOfMove(key uint64, monitor *sessionMonitor, result served.MoveResult, now time.Time) {
 	switch {
 	case result.Outcome == served.Moved:
-		delete(t.empty, key)
-		t.observe(s, result.Endpoint, served.Resumed, now)
+		delete(t.emptySessions, key)
+		t.recordSession(monitor, result.Endpoint, served.Resumed, now)
 	case result.Reason == served.SessionMissing:
 		if result.LeftEmpty {
-			t.leftEmpty(key, result.Endpoint, now)
+			t.addEmptySession(key, result.Endpoint, now)
 		}
-		t.observe(s, result.Endpoint, served.Missing, now)
+		t.recordSession(monitor, result.Endpoint, served.Missing, now)
 	case result.Outcome == served.Stayed:
-		t.observe(s, "", served.Untold, now)
+		t.recordSession(monitor, "", served.Untold, now) // Untold means unknown.
 	}
 }
 
-// endMove stops following a client that is still connected after its live move. One that has lost its connection stays away until it is back.
-// t.mu is held.
-func (t *Tracker) endMove(id connID, outcome served.MoveOutcome, now time.Time) {
-	a := t.away[id.key]
-	followsThisMove := a.live && a.accepted == id.accepted
-	if !followsThisMove {
+// updateClientAfterMove stops tracking a client that is still connected after its live move. A client that has lost its connection stays
+// away until it is back. t.mu is held.
+func (t *Tracker) updateClientAfterMove(id connID, outcome served.MoveOutcome, now time.Time) {
+	client := t.clients[id.clientKey]
+	tracksThisMove := client.inLiveMove && client.acceptedAt == id.accepted
+	if !tracksThisMove {
 		return
 	}
 	if outcome != served.Ended {
-		t.remove(id.key, a)
+		t.remove(id.clientKey, client)
 		return
 	}
-	a.live = false
-	if a.expires != 0 {
-		a.expires += now.UnixNano() - a.seen // The connection has only just ended.
+	client.inLiveMove = false
+	if client.expires != 0 {
+		client.expires += now.UnixNano() - client.lastSeen // The connection has only just ended.
 	}
-	t.away[id.key] = a
-	t.expectExpiry(a)
+	t.clients[id.clientKey] = client
+	t.scheduleExpiry(client)
 }
 
-// follow notes that a client is about to leave. It counts for its endpoint and for the sample only if it has a persistent session.
-func (t *Tracker) follow(info *served.Info, s *sample, live bool, now time.Time) {
+// track notes that a client is about to leave. It counts as away for its endpoint and the monitor only if it has a persistent session.
+func (t *Tracker) track(info *served.Info, monitor *sessionMonitor, live bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	from := t.watched[placeOf(info)]
 	if from != nil {
 		from.countEviction(info, live)
 	}
-	a := absence{accepted: info.Since.UnixNano(), seen: now.UnixNano(), live: live}
+	client := evictedClient{acceptedAt: info.Since.UnixNano(), lastSeen: now.UnixNano(), inLiveMove: live}
 	if info.Persistent {
-		a.from = from
-		a.sample = s
-		s.sent(info, now)
+		client.watchedEndpoint = from
+		client.sessionMonitor = monitor
+		monitor.addPending(info, now) // This is safe for a nil monitor.
 		if info.Expiry > 0 {
-			a.expires = now.Add(info.Expiry).UnixNano()
+			client.expires = now.Add(info.Expiry).UnixNano()
 		}
 	}
-	t.add(info.Key, a)
+	t.add(info.Key, client)
 }
 
-// add begins to follow a client, as far as maxSessions and maxOthers allow. It replaces an earlier absence of the client, unless only the
-// earlier one has a session on a watched endpoint. t.mu is held.
-func (t *Tracker) add(key uint64, a absence) {
-	before, known := t.away[key]
-	if a.from == nil {
+// add begins to track a client, within maxWatchedClients and maxSampledClients. It replaces an earlier entry for the client, unless
+// only the earlier one has a session on a watched endpoint. t.mu is held.
+func (t *Tracker) add(key uint64, client evictedClient) {
+	before, known := t.clients[key]
+	if client.watchedEndpoint == nil {
 		if before.isAwaited() {
 			return
 		}
-		othersAreFull := len(t.away)-t.sessions >= maxOthers
+		othersAreFull := len(t.clients)-t.watchedClients >= maxSampledClients
 		if !known && othersAreFull {
 			return
 		}
 	}
-	t.remove(key, before) // If it was away, it has returned to a watched endpoint, and its session with it.
-	if a.from != nil {
-		if !a.back {
-			a.from.Away++
+	t.remove(key, before) // If it was awaited, it must have reconnected since, and taken its session along.
+	if client.watchedEndpoint != nil {
+		if !client.back {
+			client.watchedEndpoint.Away++
 		}
-		if t.sessions >= maxSessions { // The client is counted but not followed, so it never counts as back.
+		if t.watchedClients >= maxWatchedClients { // The client is counted but not tracked, so it never counts as back.
 			return
 		}
-		t.sessions++
+		t.watchedClients++
 	}
-	if t.away == nil {
-		t.away = make(map[uint64]absence)
+	if t.clients == nil {
+		t.clients = make(map[uint64]evictedClient)
 	}
-	t.away[key] = a
-	t.expectExpiry(a)
-	t.following.Store(true)
+	t.clients[key] = client
+	t.scheduleExpiry(client)
+	t.checksArrivals.Store(true)
 }
 
-// remove stops following a client. t.mu is held.
-func (t *Tracker) remove(key uint64, a absence) {
-	delete(t.away, key)
-	if a.from == nil {
+// remove stops tracking a client. t.mu is held.
+func (t *Tracker) remove(key uint64, client evictedClient) {
+	delete(t.clients, key)
+	if client.watchedEndpoint == nil {
 		return
 	}
-	t.sessions--
-	if !a.back {
-		a.from.Away--
+	t.watchedClients--
+	if !client.back {
+		client.watchedEndpoint.Away--
 	}
 }

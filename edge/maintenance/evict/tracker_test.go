@@ -57,7 +57,7 @@ func TestClientsMayArriveDuringALongSweep(t *testing.T) {
 	kept, dropped := Watched{Place: intent.Place{Address: "a:1"}}, Watched{Place: intent.Place{Address: "b:1"}}
 	tracker.Watch([]Watched{kept, dropped}, now)
 	for key := range uint64(clients) {
-		tracker.evicted(&served.Info{Key: key, Endpoint: []string{"a:1", "b:1"}[key%2], Persistent: true, Since: now}, nil, now)
+		tracker.trackClose(&served.Info{Key: key, Endpoint: []string{"a:1", "b:1"}[key%2], Persistent: true, Since: now}, nil, now)
 	}
 	var arrivals sync.WaitGroup
 	arrivals.Go(func() {
@@ -65,12 +65,12 @@ func TestClientsMayArriveDuringALongSweep(t *testing.T) {
 			tracker.Arrived(served.Arrival{Key: key, At: now.Add(time.Second), Endpoint: "c:1"})
 		}
 	})
-	tracker.Watch([]Watched{kept}, now.Add(otherMemory))
+	tracker.Watch([]Watched{kept}, now.Add(clientRetention))
 	arrivals.Wait()
 	wantAway(t, &tracker, clients/4)
-	tracker.Watch([]Watched{kept}, now.Add(2*otherMemory))
-	if tracker.sessions != clients/4 || len(tracker.away) != clients/4 {
-		t.Errorf("%d sessions of %d clients are followed, want %d", tracker.sessions, len(tracker.away), clients/4)
+	tracker.Watch([]Watched{kept}, now.Add(2*clientRetention))
+	if tracker.watchedClients != clients/4 || len(tracker.clients) != clients/4 {
+		t.Errorf("%d sessions of %d clients are followed, want %d", tracker.watchedClients, len(tracker.clients), clients/4)
 	}
 }
 
@@ -88,8 +88,8 @@ func TestClientsAreForgottenSoonAfterTheirEndpointIsNoLongerWatched(t *testing.T
 	wantAway(t, r.tracker, 3)
 	r.tracker.Watch(nil, r.now.Add(time.Hour))
 	wantAway(t, r.tracker, 0)
-	if len(r.tracker.away) != 0 || r.tracker.sessions != 0 {
-		t.Errorf("%d clients and %d sessions are still followed", len(r.tracker.away), r.tracker.sessions)
+	if len(r.tracker.clients) != 0 || r.tracker.watchedClients != 0 {
+		t.Errorf("%d clients and %d sessions are still followed", len(r.tracker.clients), r.tracker.watchedClients)
 	}
 }
 
@@ -108,12 +108,12 @@ func TestTheNextProcessKeepsTheCountsOfADrain(t *testing.T) {
 	var before Tracker
 	now, from := time.Now(), Watched{Place: intent.Place{Upstream: "emqx", Address: "a:1"}, Name: "node1"}
 	before.Watch([]Watched{from}, now)
-	before.evicted(&served.Info{Key: 1, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, now)
-	before.evicted(&served.Info{Key: 2, Upstream: "emqx", Endpoint: "a:1", Opaque: true}, nil, now)
-	before.sessions = maxSessions // The next client is counted, but not followed.
-	before.evicted(&served.Info{Key: 3, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, now)
-	before.count(from.Place, served.MoveResult{Outcome: served.Moved, Pause: time.Millisecond})
-	before.count(from.Place, served.MoveResult{Reason: "suspended"})
+	before.trackClose(&served.Info{Key: 1, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, now)
+	before.trackClose(&served.Info{Key: 2, Upstream: "emqx", Endpoint: "a:1", Opaque: true}, nil, now)
+	before.watchedClients = maxWatchedClients // The next client is counted, but not followed.
+	before.trackClose(&served.Info{Key: 3, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, now)
+	before.countEndpointResult(from.Place, served.MoveResult{Outcome: served.Moved, Pause: time.Millisecond})
+	before.countEndpointResult(from.Place, served.MoveResult{Reason: "suspended"})
 
 	results := LiveStats{Moved: 1, Fallbacks: map[string]int{"suspended": 1}, Pauses: [pauseBuckets]int{1}, PauseSum: time.Millisecond, PauseMax: time.Millisecond}
 	want := []Count{{Watched: from, Away: 2, Opaque: 1, Closed: 3, Results: &results}}

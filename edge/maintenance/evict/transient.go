@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// survivalMemory is how long transient sessions move without further trials after one has survived a takeover.
-	survivalMemory = 10 * time.Second
-	// endingMemory is how long no transient session moves live after a takeover has ended one. The node may have another version by then.
-	endingMemory = time.Hour
+	// survivalTTL is how long transient sessions move without further trials after one has survived a takeover.
+	survivalTTL = 10 * time.Second
+	// endsSessionsTTL is how long no transient session moves live after a takeover has ended one. The node may have another version by then.
+	endsSessionsTTL = time.Hour
 	// maxTrialWait is how long transient sessions wait for the result of a trial, so that one stuck client does not hold up the others.
 	maxTrialWait = 500 * time.Millisecond
 )
@@ -51,14 +51,14 @@ func (s *transientSupport) notePossibleRestart() { s.lastEnded = time.Time{} }
 
 // endedLately reports whether the node has ended a transient session so recently that another attempt would be wasted.
 func (s *transientSupport) endedLately(now time.Time) bool {
-	return now.Sub(s.lastEnded) < endingMemory
+	return now.Sub(s.lastEnded) < endsSessionsTTL
 }
 
 // awaitsTrial reports whether a transient session has to wait for the result of a trial. It need not if another has just survived. That
 // must have happened during the same eviction, because the node may have been upgraded since the previous one.
 func (s *transientSupport) awaitsTrial(evictionBegan, now time.Time) bool {
 	survivedInEviction := !s.lastSurvived.Before(evictionBegan)
-	survivedLately := now.Sub(s.lastSurvived) < survivalMemory
+	survivedLately := now.Sub(s.lastSurvived) < survivalTTL
 	if survivedInEviction && survivedLately {
 		return false
 	}

@@ -7,7 +7,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// reconnectTrialAfter is how long live moves must have been rejected before a client reconnects as a trial. Short outages cost nobody.
+// reconnectTrialAfter is how long live moves must have been rejected before a client reconnects as a trial, so that a short outage
+// disconnects nobody.
 const reconnectTrialAfter = 15 * time.Second
 
 // trialSchedule decides when an open [breaker] allows a trial, in which one client is evicted to test whether the fault has gone. A trial
@@ -29,8 +30,8 @@ func (s *trialSchedule) take(policy breakerPolicy, now time.Time) bool {
 	return true
 }
 
-// record schedules the next trial after an attempt. Every failure postpones it, even outside a trial, because it shows as well as a trial
-// would that the fault persists.
+// record schedules the next trial after an attempt. Any failure postpones the trial, because any failure shows that the fault
+// persists.
 func (s *trialSchedule) record(failed bool, policy breakerPolicy, now time.Time) {
 	if failed {
 		s.backOff(policy, now)
@@ -49,54 +50,59 @@ func (s *trialSchedule) backOff(policy breakerPolicy, now time.Time) {
 	s.Next = now.Add(min(policy.backoff<<min(s.Failed, maxDoublings), policy.maxBackoff))
 }
 
-// tryPaused evicts one client of a lane that a fault has paused, if a trial is due.
-func (r *Reconciler) tryPaused(e *eviction, l *lane, now time.Time) {
-	if l.cause == nil || r.saturated(e, l) || !l.cause.takeTrial(now) {
+// runTrialIfDue evicts one client from a queue that an open breaker has paused. If the fault cannot affect any remaining client, it
+// closes the breaker instead.
+func (r *Reconciler) runTrialIfDue(e *eviction, q *queue, now time.Time) {
+	if q.openBreaker == nil || r.hasTooManyMovesInFlight(e, q) || !q.openBreaker.takeTrial(now) {
 		return
 	}
-	concerned := l.cause.fault.concerns
-	savesNobody := !slices.ContainsFunc(l.queue, concerned) && !r.hasMovesInFlight(e)
-	if savesNobody {
-		l.cause.reset()
+	isAffected := q.openBreaker.fault.affects
+	pauseProtectsNobody := !slices.ContainsFunc(q.pending, isAffected) && !r.hasMovesInFlight(e)
+	if pauseProtectsNobody {
+		q.openBreaker.reset()
 		return
 	}
-	if l.cause.fault == failsMoves {
-		l.cause.dropFailures(r.live.hasLeft)
-		if r.tryReconnect(e, l, now) {
+	if q.openBreaker.fault == failedMovesFault {
+		q.openBreaker.dropFailures(r.live.hasDisconnected) // Clients that have gone must not keep the eviction paused.
+		if r.tryReconnect(e, q, now) {
 			return
 		}
 	}
-	for at := r.live.pickTrial(l.queue, concerned, now); at >= 0; at = r.live.pickTrial(l.queue, concerned, now) {
-		l.promote(at)
-		if r.evict(e, l, now).leaves() {
+	for at := r.live.pickTrial(q.pending, isAffected, now); at >= 0; at = r.live.pickTrial(q.pending, isAffected, now) {
+		q.promote(at)
+		if r.evict(e, q, now).leaves() {
 			return
 		}
 	}
 }
 
-// tryReconnect makes one rejected client reconnect if that is due, and reports whether it has. The tokens of a whole fleet may have
-// expired, and only a client that reconnects shows whether the nodes accept a new one.
-func (r *Reconciler) tryReconnect(e *eviction, l *lane, now time.Time) bool {
-	if !l.cause.mayNeedRenewal(now) {
+// tryReconnect makes one rejected client reconnect if that is due, and reports whether it has. A live move replays the client's old
+// CONNECT, and the tokens in all those CONNECTs may have expired. Only a reconnect shows whether a fresh token is accepted.
+func (r *Reconciler) tryReconnect(e *eviction, q *queue, now time.Time) bool {
+	if !q.openBreaker.mayNeedRenewal(now) {
 		return false
 	}
-	at := slices.IndexFunc(l.queue, func(c served.Conn) bool { return r.live.failureOf(c).rejections > 0 && failsMoves.concerns(c) })
-	if at < 0 || !r.tracker.breakerOf(refusesLogins, l.destination).takeTrial(now) {
+	at := slices.IndexFunc(q.pending, func(c served.Conn) bool { return r.live.failureOf(c).rejections > 0 && failedMovesFault.affects(c) })
+	if at < 0 {
 		return false
 	}
-	r.live.giveUp(l.queue[at])
-	l.promote(at)
-	r.evict(e, l, now)
+	// A reconnect may leave its client offline, so it follows the login breaker's slower schedule of trials.
+	if loginBreaker := r.tracker.breakerOf(refusedLoginsFault, q.destination); !loginBreaker.takeTrial(now) {
+		return false
+	}
+	r.live.markForReconnect(q.pending[at])
+	q.promote(at)
+	r.evict(e, q, now)
 	return true
 }
 
-// pickTrial returns the index of a suitable client that may be tried now, or -1. One that has not failed comes first, because its result says
+// pickTrial returns the index of a suitable client that may be tried now, or -1. It prefers a client that has not failed, whose result says
 // more about the nodes.
-func (m *liveMoves) pickTrial(queue []served.Conn, suits func(served.Conn) bool, now time.Time) int {
-	untried := func(c served.Conn) bool { return m.failureOf(c).retry.IsZero() && suits(c) }
-	if at := slices.IndexFunc(queue, untried); at >= 0 {
+func (m *liveMoves) pickTrial(pending []served.Conn, suits func(served.Conn) bool, now time.Time) int {
+	untried := func(c served.Conn) bool { return m.failureOf(c).nextAttempt.IsZero() && suits(c) }
+	if at := slices.IndexFunc(pending, untried); at >= 0 {
 		return at
 	}
-	due := func(c served.Conn) bool { return !now.Before(m.failureOf(c).retry) && suits(c) }
-	return slices.IndexFunc(queue, due)
+	due := func(c served.Conn) bool { return !now.Before(m.failureOf(c).nextAttempt) && suits(c) }
+	return slices.IndexFunc(pending, due)
 }

@@ -6,98 +6,112 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// turnResult is what becomes of a connection whose turn has come.
+// moveLoginGrace is the minimum time that a graceful close waits for a live move in flight to finish its login, except in a kick,
+// ban or revocation. Live moves from a terminating pod get the same extra time.
+const moveLoginGrace = withdrawalOvertime
+
+// turnResult is what becomes of a connection whose turn in an eviction's queue has come.
 type turnResult int
 
 const (
-	skipped      turnResult = iota // It does not have to leave through this lane any more, or its endpoint has closed it.
-	reconnects                     // It is closed, so that its client connects again.
-	moving                         // Its live move has begun.
-	waitsToMove                    // Its live move begins when others have finished.
-	retriesLater                   // Its live move has failed, and the next attempt is not due yet.
+	turnSkipped    turnResult = iota // It does not have to leave through this queue any more, or its endpoint has closed it.
+	turnReconnect                    // It is closed, so that its client connects again.
+	turnMoving                       // Its live move has begun.
+	turnWaiting                      // Its live move begins when others have finished.
+	turnRetryLater                   // Its live move has failed, and the next attempt is not due yet.
 )
 
 // leaves reports whether the client is on its way, or will be as soon as other live moves allow.
-func (t turnResult) leaves() bool { return t != skipped && t != retriesLater }
+func (t turnResult) leaves() bool { return t != turnSkipped && t != turnRetryLater }
 
-// advanceLane gives the connections of a lane the turns that are due. Those that already wait for a live move come first.
-func (r *Reconciler) advanceLane(e *eviction, l *lane, now time.Time) {
-	if l.paused != "" {
-		l.recall()
-		r.tryPaused(e, l, now)
+// advanceQueue evicts the connections of a queue that are due. Each one in q.pending has its turn at a scheduled time. If it cannot leave
+// then, it waits in q.waiting for other live moves to finish, or in q.retries after a failed one.
+func (r *Reconciler) advanceQueue(e *eviction, q *queue, now time.Time) {
+	if q.paused != "" {
+		q.requeueAll()
+		r.runTrialIfDue(e, q, now)
 		return
 	}
-	l.wakeRetries(now)
-	for len(l.waiting) > 0 && !r.awaitsSample(e, l, now) {
-		if r.takeTurn(e, l, l.waiting[0], now) == waitsToMove {
+	q.wakeRetries(now)
+	for len(q.waiting) > 0 && !r.throttleForSessions(e, q, now) {
+		if r.takeTurn(e, q, q.waiting[0], now) == turnWaiting {
 			break
 		}
-		l.dropFirstWaiting()
+		q.dropFirstWaiting()
 	}
-	for l.isDue() && !r.awaitsSample(e, l, now) {
-		l.wait += l.interval
-		r.evict(e, l, now)
+	for q.isDue() && !r.throttleForSessions(e, q, now) {
+		q.untilTurn += q.interval
+		r.evict(e, q, now)
 	}
 }
 
-// evict takes the next connection from the queue of a lane, and gives it its turn.
-func (r *Reconciler) evict(e *eviction, l *lane, now time.Time) turnResult {
-	c := l.pop()
-	result := r.takeTurn(e, l, c, now)
-	if result == waitsToMove {
-		l.waiting = append(l.waiting, c)
+// evict gives the next pending connection its turn.
+func (r *Reconciler) evict(e *eviction, q *queue, now time.Time) turnResult {
+	c := q.pop()
+	result := r.takeTurn(e, q, c, now)
+	if result == turnWaiting {
+		q.waiting = append(q.waiting, c)
 	}
 	return result
 }
 
-// takeTurn checks once more that a connection has to leave. Then it moves the client live if that is possible, and otherwise closes the connection.
-func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, now time.Time) turnResult {
+// takeTurn checks once more that a connection has to leave. Then it moves the client live if possible, or else closes the connection.
+func (r *Reconciler) takeTurn(e *eviction, q *queue, c served.Conn, now time.Time) turnResult {
 	info := c.Info()
 	destination, selected := e.goal.selects(c, &info)
 	if !selected {
-		return skipped
+		return turnSkipped
 	}
 	endpointIsBalanced := e.goal.Rebalance != nil && e.surplus[info.Endpoint] == 0
 	if endpointIsBalanced {
-		return skipped
+		return turnSkipped
 	}
-	if destination != l.destination { // A list file has changed its route, and the guard has not judged the new one.
-		e.stale = true
-		return skipped
+	// The client's route has changed, for example with a list file that the route matches against. Nothing has checked that the new
+	// upstream can take the client, so another scan has to queue it again.
+	if destination != q.destination {
+		e.queuesOutdated = true
+		return turnSkipped
 	}
-	if info.Orphaned { // Its client may have its session on another node already, and then never returns.
-		c.Close(e.goal.Reason, 0)
-		return skipped
+	// Orphaned means that the endpoint has closed its side, or must have tried to. The client may be on another node and never return, so
+	// it is not tracked.
+	if info.Orphaned {
+		c.Close(e.goal.Reason, noGracePeriod)
+		return turnSkipped
 	}
-	result := r.moveLive(e, l, c, &info, now)
-	if result == reconnects {
-		r.disconnect(e, l, c, &info, now)
+	result := r.moveLive(e, q, c, &info, now)
+	if result == turnReconnect {
+		r.disconnect(e, q, c, &info, now)
 	}
 	return result
 }
 
-// disconnect closes a connection gracefully, within the time that its lane has left. Unless the goal keeps the client out, the tracker follows
-// the client until it is back.
-func (r *Reconciler) disconnect(e *eviction, l *lane, c served.Conn, info *served.Info, now time.Time) {
+// disconnect closes a connection gracefully, within the time that its queue has left. Except after a kick, ban or revocation, the tracker
+// follows the client until it is back.
+func (r *Reconciler) disconnect(e *eviction, q *queue, c served.Conn, info *served.Info, now time.Time) {
 	id := idOf(info)
 	failed := r.live.failed[id.hash()]
 	delete(r.live.failed, id.hash())
 
-	expectedBack := !e.goal.keepsOut()
-	within := l.remaining()
-	if expectedBack && r.live.moving(id) { // The login of its live move should not be abandoned.
-		within = max(within, withdrawalOvertime)
+	expectedBack := !e.goal.expelsClients()
+	within := q.timeLeft()
+	if expectedBack && r.live.isMoving(id) {
+		within = max(within, moveLoginGrace)
 	}
 	if expectedBack && info.State == served.Open {
-		r.tracker.evicted(info, e.sampleFor(l.destination), now) // This comes before the close, because the client may be back at once.
+		// Tracking begins before the close, because the client may be back at once.
+		r.tracker.trackClose(info, e.monitorFor(q.destination), now)
 	}
 	if failed.rejections > 0 {
-		fewAreRejected := e.Results.Fallbacks[failed.reason] <= max(maxRefused, e.Results.Moved)
-		r.tracker.rejected(info.Key, failed.own && fewAreRejected)
+		// The nodes have rejected this client's live move, so they may refuse its reconnect too. A few clients that are themselves to blame
+		// are excused: their refusals do not pause the eviction. Many such clients suggest a fault of the nodes.
+		rejectedClients := e.Results.Fallbacks[failed.reason]
+		maxExcused := max(maxRefused, e.Results.Moved)
+		excused := failed.blamed && rejectedClients <= maxExcused
+		r.tracker.markMoveRejected(info.Key, excused)
 	}
 	c.Close(e.goal.Reason, within)
 	e.Closed++
-	if info.Assigned {
+	if info.Assigned { // The broker chose the client id.
 		e.assigned++
 	}
 }

@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	// minWindow is how many live moves may always be in flight, as far as the budget allows.
+	// minWindow is how many live moves may be in flight however slow they are, unless this process lacks resources.
 	minWindow = 32
 	// jitter is how much longer moves may take for other reasons than load on the cluster.
 	jitter = 50 * time.Millisecond
 )
 
-// window limits the live moves in flight, as TCP's congestion window limits segments. It grows while the pace needs more moves and they stay
-// as quick as they have been. If they get slower, logins are waiting for each other, and more of them would only delay those of devices that
-// have no connection to fall back on. The zero value is ready.
+// window limits the live moves in flight, as TCP's congestion window limits segments. It grows while evictions need more moves and the
+// moves stay as quick as before. If they get slower, logins are waiting for each other, and more moves would only delay the logins of
+// devices that have no connection to fall back on. The zero value is ready.
 //
 // A fixed limit would be too small for a distant authentication service, and too large for a weak one. A round is judged by its median,
 // which a few slow devices cannot change. Moves from a terminating pod have no window, because the clients that had to wait would reconnect
