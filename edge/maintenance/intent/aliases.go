@@ -8,17 +8,21 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// This file extends a drain to aliases: endpoints that reach a drained socket under another address, with another node name, or with none.
-// Each edge finds its own, because an address such as 127.0.0.1 means something else on every host.
+// A node is not empty while clients reach it under a second address, such as 127.0.0.1:1883 besides 10.0.0.1:1883. So this file extends a
+// drain to aliases: endpoints that reach a drained socket under another address, with another node name, or with none. Each edge finds its
+// own aliases, because 127.0.0.1 means something else on every host.
+//
+// A group is a node or a host that is drained as a whole, and its endpoints are its members. An endpoint exists while it is in its pool or
+// merely unready. Otherwise it is removed, and the edge knows it only until its last connection ends.
 
-// membersWithAliases is like [Drains.members], but also selects the aliases of the members.
-func (d *Drains) membersWithAliases(t Target) func(Subject) bool {
-	isMember := d.members(t)
+// memberOrAliasMatcher is like [Drains.memberMatcher], but also matches the aliases of the members.
+func (d *Drains) memberOrAliasMatcher(t Target) func(Subject) bool {
+	isMember := d.memberMatcher(t)
 	otherNames := d.otherNodeNames(isMember)
 	belongs := func(e Subject) bool { return isMember(e) || slices.Contains(otherNames, e.Node) }
 	s := d.sockets()
 	members := make(map[string][]Subject) // By socket.
-	for _, m := range slices.Concat(d.representatives(belongs), d.commanded(t.group())) {
+	for _, m := range slices.Concat(d.membersToLocate(belongs), d.recordedMembers(t.groupKey())) {
 		socket := s.Socket(m.Address)
 		members[socket] = append(members[socket], m)
 	}
@@ -27,27 +31,29 @@ func (d *Drains) membersWithAliases(t Target) func(Subject) bool {
 	}
 }
 
-// isAlias reports whether an endpoint reaches the socket of a member of a group. At the member's own address, another node may have followed
-// it, so an endpoint counts there only if it has no node and the member is still listed.
+// isAlias reports whether e reaches the socket of a group's member. The same address in another upstream is a special case, because a
+// different node may have taken it over: it counts only if e names no node, and this edge still knows the member.
 func (d *Drains) isAlias(e, member Subject) bool {
 	if e.Address == member.Address {
-		_, memberIsListed := d.listed[member.Place]
-		if e.Node != "" || e.Place == member.Place || !memberIsListed {
+		_, memberIsKnown := d.knownEndpoints[member.Place]
+		sameUpstream := e.Place == member.Place
+		if e.Node != "" || sameUpstream || !memberIsKnown {
 			return false
 		}
 	}
-	return d.sockets().same(e.Address, member.Address)
+	return d.sockets().sameServer(e.Address, member.Address)
 }
 
-// representatives returns the members that say where a group is. Removed ones count only if none exists, because their names may be outdated.
-func (d *Drains) representatives(isMember func(Subject) bool) []Subject {
+// membersToLocate returns the members whose addresses show where a group is. It falls back on removed members only if no member exists,
+// because their names may be outdated.
+func (d *Drains) membersToLocate(isMember func(Subject) bool) []Subject {
 	var existing, removed []Subject
-	for p, e := range d.listed {
+	for p, e := range d.knownEndpoints {
 		switch subject := e.subject(p.Upstream); {
 		case !isMember(subject):
-		case e.exists():
+		case e.inPoolOrUnready():
 			existing = append(existing, subject)
-		case e.Discovery != discovery.Withdrawn && !d.isRetiredName(p):
+		case e.Discovery != discovery.Withdrawn && !d.isStaleHostName(p):
 			removed = append(removed, subject)
 		}
 	}
@@ -57,10 +63,10 @@ func (d *Drains) representatives(isMember func(Subject) bool) []Subject {
 	return existing
 }
 
-// otherNodeNames returns the names that other sources have for the nodes of a group.
+// otherNodeNames returns the names that other discovery sources have for the nodes of a group.
 func (d *Drains) otherNodeNames(isMember func(Subject) bool) (nodes []string) {
-	for _, member := range d.representatives(isMember) {
-		for _, alias := range d.sockets().at(member.Address) {
+	for _, member := range d.membersToLocate(isMember) {
+		for _, alias := range d.sockets().endpointsAt(member.Address) {
 			if alias.Node != "" && !isMember(alias.Subject) {
 				nodes = append(nodes, alias.Node)
 			}
@@ -69,17 +75,17 @@ func (d *Drains) otherNodeNames(isMember func(Subject) bool) (nodes []string) {
 	return nodes
 }
 
-// commanded returns the endpoints that the drain of a group was given for. Their aliases stay drained when discovery withdraws a node that has
-// stopped. It leaves out the addresses that may mean another node by now, or on this edge.
-func (d *Drains) commanded(group string) (found []Subject) {
+// recordedMembers returns the endpoints that a group's drain command has recorded, so that their aliases stay drained after discovery has
+// withdrawn the stopped node. It skips addresses that may have been reused, such as a pod's, and loopback addresses, which differ by edge.
+func (d *Drains) recordedMembers(group string) (found []Subject) {
 	for i := range d.endpoints {
 		r := &d.endpoints[i]
 		if !r.isPartOf(group) {
 			continue
 		}
-		current, listed := d.listed[r.place]
+		current, listed := d.knownEndpoints[r.place]
 		replaced := listed && d.isOtherEndpoint(r, current.subject(r.place.Upstream))
-		mayBeOtherNode := replaced || d.isRetiredName(r.place) || r.moved || r.Pod != "" || d.sockets().IsLoopback(r.place.Address)
+		mayBeOtherNode := replaced || d.isStaleHostName(r.place) || r.addressChanged || r.Pod != "" || d.sockets().IsLoopback(r.place.Address)
 		if !mayBeOtherNode {
 			found = append(found, r.subject())
 		}
@@ -87,42 +93,43 @@ func (d *Drains) commanded(group string) (found []Subject) {
 	return found
 }
 
-// isRetiredName reports whether an endpoint with a host name is both drained and removed. A new node may have got the name's last IP address.
+// isStaleHostName reports whether an endpoint with a host name is drained and removed. A new node may have got the name's last IP address.
 // The aliases that the command has found stay drained, because they have their own records.
-func (d *Drains) isRetiredName(p Place) bool {
-	if current, listed := d.listed[p]; listed && current.exists() {
+func (d *Drains) isStaleHostName(p Place) bool {
+	if current, listed := d.knownEndpoints[p]; listed && current.inPoolOrUnready() {
 		return false
 	}
 	isName := locate.HostName(p.Address) != "" && !d.sockets().IsLoopback(p.Address)
-	return isName && slices.ContainsFunc(d.byAddress[p.Address], func(r *drainRecord) bool { return r.live })
+	return isName && slices.ContainsFunc(d.byAddress[p.Address], func(r *drainRecord) bool { return r.active })
 }
 
-// replacements returns the endpoints that reach the socket of a removed endpoint under another address. It shares their drains.
-func (d *Drains) replacements(e Subject) []sourced {
-	if current, listed := d.listed[e.Place]; listed && current.exists() {
+// replacements returns the endpoints of e's upstream that reach e's socket under another address, if e is removed. e inherits their
+// drains.
+func (d *Drains) replacements(e Subject) []sourcedEndpoint {
+	if current, listed := d.knownEndpoints[e.Place]; listed && current.inPoolOrUnready() {
 		return nil
 	}
-	return slicesx.Filter(d.sockets().at(e.Address), func(other sourced) bool {
-		return other.Address != e.Address && d.namesUpstream(&drainRecord{place: other.Place}, e.Upstream)
+	return slicesx.Filter(d.sockets().endpointsAt(e.Address), func(other sourcedEndpoint) bool {
+		return other.Address != e.Address && d.matchesUpstream(recordAt(other.Place), e.Upstream) // This also follows renames.
 	})
 }
 
-// recorded returns those endpoints of a target for which a command writes records. A shared command leaves out the aliases at loopback addresses,
-// where other edges have other nodes, unless such an address has a drain of its own.
-func (d *Drains) recorded(t Target, endpoints []EndpointState, local bool) []EndpointState {
+// endpointsToRecord returns those endpoints of a target for which a command writes records. A command for all edges skips the aliases at
+// loopback addresses, where other edges have other nodes, unless such an address has a drain of its own.
+func (d *Drains) endpointsToRecord(t Target, endpoints []EndpointState, local bool) []EndpointState {
 	if local {
 		return endpoints
 	}
-	named := map[string]bool{t.Endpoint: true}
-	if t.group() != "" {
-		isMember := d.members(t)
+	isDirectTarget := map[string]bool{t.Endpoint: true}
+	if t.groupKey() != "" {
+		isMember := d.memberMatcher(t)
 		for _, e := range endpoints {
-			named[e.Address] = named[e.Address] || isMember(e.Subject())
+			isDirectTarget[e.Address] = isDirectTarget[e.Address] || isMember(e.Subject())
 		}
 	}
 	return slicesx.Filter(endpoints, func(e EndpointState) bool {
 		hasOwnDrain := e.Drain != nil && e.Drain.record.place.Address == e.Address
-		return named[e.Address] || hasOwnDrain || !d.sockets().IsLoopback(e.Address)
+		return isDirectTarget[e.Address] || hasOwnDrain || !d.sockets().IsLoopback(e.Address)
 	})
 }
 
@@ -131,63 +138,65 @@ func (s *State) Doubtful(t Target) []EndpointState {
 	drained := s.Of(t)
 	return slicesx.Filter(s.Endpoints, func(e EndpointState) bool {
 		clientsLeave := containsPlace(drained, e.Place) || e.Withdrawn || e.Drain != nil && !e.Drain.Keep
-		if e.otherService || clientsLeave {
+		if e.notBroker || clientsLeave {
 			return false
 		}
-		// A second address matters even while it is empty, because the drain may move clients to it.
+		// A suspected alias matters even while it is empty, because the drain may move clients to it.
 		mayHaveClients := e.Connections > 0 || e.Drain == nil
-		isSecondAddress := slices.ContainsFunc(drained, func(other EndpointState) bool {
-			mayBeOutdated := t.group() != "" && (other.Absent || other.Gone) // Another node may have got the port of a group's former endpoint.
-			return !mayBeOutdated && s.Drains.isSecondAddress(e, other)
+		mayBeAlias := slices.ContainsFunc(drained, func(other EndpointState) bool {
+			mayBeOutdated := t.groupKey() != "" && (other.Absent || other.Gone) // Another node may have got the port of a group's former endpoint.
+			return !mayBeOutdated && s.Drains.isSuspectedAlias(e, other)
 		})
-		return mayHaveClients && isSecondAddress || e.Connections > 0 && s.Drains.mayBelong(e, t, drained)
+		return mayHaveClients && mayBeAlias || e.Connections > 0 && s.Drains.mayBeOnDrainedNode(e, t, drained)
 	})
 }
 
-// isSecondAddress reports whether e may keep the port of a drained endpoint in its upstream, as when a port is listed as 127.0.0.1 and also
-// announced. The socket is unknown behind Docker's NAT, so the same port of one node is enough, or of one host from two sources.
-func (d *Drains) isSecondAddress(e, drained EndpointState) bool {
-	own, listed := d.listed[e.Place]
-	isCandidate := listed && own.exists() && e.Upstream == drained.Upstream && e.Address != drained.Address
+// isSuspectedAlias reports whether an upstream may still reach a drained endpoint through e, as when the file lists 127.0.0.1:1883 and
+// gossip announces 10.0.0.1:1883. Docker's NAT hides the socket, so an equal port number also counts if both endpoints name the same node,
+// or if they are on one host and come from different sources.
+func (d *Drains) isSuspectedAlias(e, drained EndpointState) bool {
+	listing, listed := d.knownEndpoints[e.Place]
+	isCandidate := listed && listing.inPoolOrUnready() && e.Upstream == drained.Upstream && e.Address != drained.Address
 	if !isCandidate || !locate.SamePort(e.Address, drained.Address) {
 		return false
 	}
 	s := d.sockets()
 	sameNode := e.Node != "" && e.Node == drained.Node
-	source := d.listed[drained.Place].Source
-	twoSources := source != "" && source != own.Source
-	return sameNode || s.same(e.Address, drained.Address) || twoSources && s.SameHost(e.Address, drained.Address)
+	source := d.knownEndpoints[drained.Place].Source
+	twoSources := source != "" && source != listing.Source
+	return sameNode || s.sameServer(e.Address, drained.Address) || twoSources && s.SameHost(e.Address, drained.Address)
 }
 
 // nodeExists reports whether a source still has an endpoint of a node.
 func (d *Drains) nodeExists(node string) bool {
-	for _, e := range d.listed {
-		if e.Node == node && e.exists() {
+	for _, e := range d.knownEndpoints {
+		if e.Node == node && e.inPoolOrUnready() {
 			return true
 		}
 	}
 	return false
 }
 
-// mayBelong reports whether an endpoint may be on the node of the endpoints that a target means.
-func (d *Drains) mayBelong(e EndpointState, t Target, drained []EndpointState) bool {
+// mayBeOnDrainedNode reports whether e may be on the same node as the drained endpoints of t, although it is not a known alias.
+func (d *Drains) mayBeOnDrainedNode(e EndpointState, t Target, drained []EndpointState) bool {
 	s := d.sockets()
-	own := d.listed[e.Place]
-	neighbours := slicesx.Filter(drained, func(other EndpointState) bool { return s.SameHost(e.Address, other.Address) })
-	replacedByNone := !own.exists() && len(s.at(e.Address)) == 0
+	listing := d.knownEndpoints[e.Place]
+	drainedOnSameHost := slicesx.Filter(drained, func(other EndpointState) bool { return s.SameHost(e.Address, other.Address) })
+	// e is removed, and no existing endpoint shows which node its address reaches.
+	nodeIsUnknown := !listing.inPoolOrUnready() && len(s.endpointsAt(e.Address)) == 0
 	if e.Node == "" {
-		onDrainedHost := t.group() != "" && len(neighbours) > 0
-		return replacedByNone || onDrainedHost && !s.hasNode(e.Address)
+		onDrainedHost := t.groupKey() != "" && len(drainedOnSameHost) > 0
+		return nodeIsUnknown || onDrainedHost && !s.hasNode(e.Address)
 	}
-	// Its node may be the drained one, under the name that another source has for it.
-	if replacedByNone {
+	// e names a node, but that may be another source's name for the drained node.
+	if nodeIsUnknown {
 		return !d.nodeExists(e.Node)
 	}
-	hasOtherSource := func(other sourced) bool { return other.source != own.Source }
-	if slices.ContainsFunc(s.at(e.Address), hasOtherSource) {
-		return false
+	hasOtherSource := func(other sourcedEndpoint) bool { return other.source != listing.Source }
+	if slices.ContainsFunc(s.endpointsAt(e.Address), hasOtherSource) {
+		return false // Another source lists this socket too, so otherNodeNames would have found a second name.
 	}
-	return slices.ContainsFunc(neighbours, func(other EndpointState) bool {
-		return !other.Absent && !other.Gone && locate.SamePort(e.Address, other.Address) && d.listed[other.Place].Source != own.Source
+	return slices.ContainsFunc(drainedOnSameHost, func(other EndpointState) bool {
+		return !other.Absent && !other.Gone && locate.SamePort(e.Address, other.Address) && d.knownEndpoints[other.Place].Source != listing.Source
 	})
 }

@@ -73,10 +73,10 @@ func TestADrainCoversAliasesAndNamesDoubtfulEndpoints(t *testing.T) {
 			e := newEdge(t, "one")
 			e.onHost("10.0.0.1", endpoints...)
 			s, target := e.state(), e.find(test.target)
-			if got := describe(s.Of(target), EndpointState.Key); !slices.Equal(got, want['+']) {
+			if got := distinct(s.Of(target), EndpointState.Key); !slices.Equal(got, want['+']) {
 				t.Errorf("the target means %q, want %q", got, want['+'])
 			}
-			if got := describe(s.Doubtful(target), EndpointState.Key); !slices.Equal(got, want['?']) {
+			if got := distinct(s.Doubtful(target), EndpointState.Key); !slices.Equal(got, want['?']) {
 				t.Errorf("doubtful are %q, want %q", got, want['?'])
 			}
 			for _, local := range []bool{false, true} {
@@ -181,7 +181,7 @@ func TestASecondAddressIsDoubtfulBeforeItHasClients(t *testing.T) {
 	e.onHost("10.0.0.1", "a 127.0.0.1:1 static", "a 10.0.0.1:1 gossip")
 	e.View.Upstreams[0].Endpoints[1].Connections = 0
 	s := e.state()
-	if got := describe(s.Doubtful(e.find(Target{Endpoint: "127.0.0.1:1"})), EndpointState.Key); !slices.Equal(got, []string{"a 10.0.0.1:1"}) {
+	if got := distinct(s.Doubtful(e.find(Target{Endpoint: "127.0.0.1:1"})), EndpointState.Key); !slices.Equal(got, []string{"a 10.0.0.1:1"}) {
 		t.Errorf("doubtful endpoints = %q, want the announced one", got)
 	}
 }

@@ -18,14 +18,15 @@ const (
 	maxBans     = 1024
 	maxBannedID = 256                 // Bytes. More do not fit into a record.
 	maxBanTime  = 30 * 24 * time.Hour // Gossip carries no record for longer.
-	// banMemory is how long a ban is remembered after its end, so that it also replaces an earlier and longer one that this edge has not seen yet.
+	// banMemory is how long an expired ban is remembered. An older but longer ban that gossip delivers late must still lose against it.
 	banMemory = time.Hour
 )
 
 // ErrNotBanned means that there is no ban to end.
 var ErrNotBanned = errors.New("this client is not blocked")
 
-// Ban keeps clients out until a time. Exactly one of its first four fields is set. Its JSON is part of the API and of [Handover].
+// Ban (a block, in the manual) refuses clients until a time. Exactly one of its first four fields is set. Its JSON is part of the API
+// and of [Handover].
 type Ban struct {
 	ClientID       string       `json:"client_id"` // Any bytes.
 	ClientIDPrefix string       `json:"client_id_prefix,omitempty"`
@@ -34,10 +35,10 @@ type Ban struct {
 
 	Until time.Time `json:"until"`
 	By    string    `json:"by"`    // The host where it was set. It is empty without gossip.
-	Local bool      `json:"local"` // It applies only to this edge, although there are others.
+	Local bool      `json:"local"` // It was set for this edge alone, although the edge uses gossip.
 
-	Stamp  uint64 `json:"-"`
-	pinned bool
+	Stamp  uint64 `json:"-"` // The version of its record.
+	pinned bool   // It was set for this edge alone, with or without gossip, so commands on other edges cannot end it.
 }
 
 type plainBan Ban
@@ -75,7 +76,8 @@ func (b *Ban) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// banValue is the value of a [KindBan] or [KindGroupBan] record, which applies as long as the ban does. Exactly one field names the clients.
+// banValue is the value of a [KindBan] or [KindGroupBan] record, which applies as long as the ban does. Exactly one field names the
+// clients.
 type banValue struct {
 	ID       []byte       `json:"id,omitempty"`
 	Prefix   []byte       `json:"prefix,omitempty"`
@@ -108,9 +110,13 @@ func hashKey(text string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
+// banRecord returns the record of a ban. A local record is not gossiped. It is either pinned, or a copy that keeps a gossiped ban in force
+// after this edge has stopped sharing commands.
 func banRecord(f group.Filter, until time.Time, local, pinned bool) records.Record {
 	kind, key := banKey(f)
-	value := banValue{[]byte(f.ClientID), []byte(f.ClientIDPrefix), []byte(f.Username), f.Network, pin{pinned}}
+	value := banValue{
+		ID: []byte(f.ClientID), Prefix: []byte(f.ClientIDPrefix), Username: []byte(f.Username), Network: f.Network, pin: pin{Pinned: pinned},
+	}
 	return records.Record{Kind: kind, Key: key, Local: local, Value: encode(value), Until: until}
 }
 
@@ -120,22 +126,26 @@ func (b *Book) Ban(f group.Filter, lasts time.Duration, local bool) (records.Rec
 		return records.Record{}, err
 	}
 	local = b.isLocal(local)
-	r := banRecord(f, b.Now.Add(lasts), local, local)
+	pinned := local
+	r := banRecord(f, b.Now.Add(lasts), local, pinned)
 	r.Remembered = b.Now.Add(min(lasts+banMemory, maxBanTime))
-	r, err := b.command(r)
+	r, err := b.writeCommand(r)
 	return r, withRemedy(err, "kick", local)
 }
 
-// Unban ends the ban that has this filter on all edges. It returns [ErrNotBanned] if this edge knows of none, but it still ends one that is on its way here.
+// Unban ends the ban that has this filter on all edges. It returns [ErrNotBanned] if this edge knows of none. An edge that shares commands
+// writes the deletion even then, because gossip may not have delivered the ban yet.
 func (b *Book) Unban(f group.Filter) error {
 	bans := b.bans()
 	_, banned := bans.Of(f)
-	mayBeOnItsWay := b.View.Shared && Bannable(f)
-	if !banned && !mayBeOnItsWay {
+	sharesCommands := b.View.Shared
+	mayBeInTransit := sharesCommands && Bannable(f)
+	if !banned && !mayBeInTransit {
 		return ErrNotBanned
 	}
 	kind, key := banKey(f)
-	if _, err := b.command(deletion(kind, key, !b.View.Shared, b.Now.Add(banMemory))); err != nil {
+	local := !sharesCommands
+	if _, err := b.writeCommand(deletion(kind, key, local, b.Now.Add(banMemory))); err != nil {
 		return err
 	}
 	if !banned {
@@ -186,25 +196,28 @@ func (b *Book) bans() (bans Bans) {
 	return bans
 }
 
-// decodeBan returns the ban of a record. It names the host of the command, except for a ban that was set on this edge while it has no gossip.
+// decodeBan returns the ban of a record. It names the host of the command, except for a ban that was set on this edge while it has no
+// gossip.
 func (b *Book) decodeBan(r records.Record) Ban {
 	v := decode[banValue](r)
+	usesGossip := b.View.Member
 	ban := Ban{
 		ClientID: string(v.ID), ClientIDPrefix: string(v.Prefix), Username: string(v.Username), Network: v.Network,
-		Until: r.Until, Local: v.Pinned && b.View.Member, Stamp: r.Stamp, pinned: v.Pinned,
+		Until: r.Until, Local: v.Pinned && usesGossip, Stamp: r.Stamp, pinned: v.Pinned,
 	}
-	setOnLoneEdge := v.Pinned && !b.View.Member
+	setOnLoneEdge := v.Pinned && !usesGossip
 	if !setOnLoneEdge {
 		ban.By = r.Host()
 	}
 	return ban
 }
 
-// isReplacedByShared reports whether a shared record has taken the place of a local copy. That happens only on an edge that shares commands.
+// isReplacedByShared reports whether a gossiped record overrides a local copy. That happens only on an edge that shares
+// commands.
 func (b *Book) isReplacedByShared(local records.Record) bool {
 	if !b.View.Shared {
 		return false
 	}
-	shared, found := b.Store.Get(local.Kind, local.Key, false, b.Now)
+	shared, found := b.Store.Get(local.Kind, local.Key, sharedRecord, b.Now)
 	return found && replaces(shared, local)
 }

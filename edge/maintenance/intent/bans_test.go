@@ -56,7 +56,7 @@ func TestBansBeyondTheLimitsAreRefused(t *testing.T) {
 func TestAFullTableRefusesANewBanButLetsABanBeReplaced(t *testing.T) {
 	e := newEdge(t, "one")
 	for i := range maxBans { // Book.Ban reads all bans for each new one, so filling the table with it would take seconds.
-		_, err := e.command(banRecord(group.Filter{ClientID: fmt.Sprint("dev", i)}, e.Now.Add(time.Hour), false, false))
+		_, err := e.writeCommand(banRecord(group.Filter{ClientID: fmt.Sprint("dev", i)}, e.Now.Add(time.Hour), false, false))
 		e.must(err)
 	}
 	if err := e.ban("another", time.Hour, false); err == nil || !strings.Contains(err.Error(), "which is the maximum") {

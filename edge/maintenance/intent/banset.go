@@ -47,7 +47,7 @@ func (s *Bans) Of(f group.Filter) (Ban, bool) {
 	return b, found
 }
 
-// Until returns when the last ban of a client ends, or the zero time if it has none. What is not known of the client is empty.
+// Until returns when the last ban of a client ends, or the zero time if it has none. Pass zero values for unknown arguments.
 func (s *Bans) Until(clientID, username string, address netip.Addr) (until time.Time) {
 	if len(s.all) == 0 {
 		return until

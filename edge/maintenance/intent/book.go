@@ -9,40 +9,52 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// The kinds of records that commands write.
+// The kinds of records that commands write. A share is a route's percentage of clients. Unrelated to that, a shared record is one that
+// gossip carries to other edges.
 const (
 	KindDrain     = "drain"
 	KindHostDrain = "drain_host"
 	KindShare     = "share"
 	KindBan       = "block"
 	KindRebalance = "rebalance"
-	// Released versions ignore these kinds. They would take any record of [KindBan] for the ban of one client id.
+
+	// Older versions of mqedge ignore the following kinds. They would take any record of [KindBan] for the ban of one client id.
 	KindGroupBan = "block_group"
 	KindKick     = "kick"
-	// KindForcedReroute forces the move that the shares of a listener have caused. Released versions ignore it too.
+	// KindForcedReroute is --force for moving clients after a listener's shares have changed.
 	KindForcedReroute = "force_share"
 )
 
-// The kinds of records in which an edge remembers its own past. They are always local.
+// The kinds of records that hold an edge's own state. They are always local.
 const (
-	kindSharing     = "sharing"
-	kindUpstream    = "upstream"
-	kindListener    = "listener"
-	kindWithdrawal  = "withdrawal"
-	kindEndedShare  = "ended_share"
-	kindRouting     = "routing"
-	kindRebalancing = "rebalancing"
+	kindCommandSharing = "sharing"     // Exists while the edge shares commands by gossip.
+	kindUpstream       = "upstream"    // See [nameValue].
+	kindListener       = "listener"    // See [nameValue].
+	kindWithdrawal     = "withdrawal"  // An endpoint that discovery has withdrawn.
+	kindShareStatus    = "ended_share" // A manual share that this edge does not use.
+	kindRouting        = "routing"     // A listener's shares, and the eviction after their change.
+	kindRebalanceRun   = "rebalancing" // The latest manual rebalance of an upstream.
 )
 
-// noteTTL is how long an edge remembers its own past while it does not run.
-const noteTTL = 28 * 24 * time.Hour
+// The values of the local parameter of [records.Store.Get] and [deletion].
+const (
+	localRecord  = true
+	sharedRecord = false
+)
+
+// sharingKey is the key of the kindCommandSharing record. It is the value of gossip.share that turns on the sharing of all commands.
+const sharingKey = "drains"
+
+// localStateTTL is how long the records of an edge's own state last unless they are prolonged.
+const localStateTTL = 28 * 24 * time.Hour
 
 // Kinds returns the kinds of records that commands write.
 func Kinds() []string {
 	return []string{KindDrain, KindHostDrain, KindShare, KindBan, KindGroupBan, KindKick, KindRebalance, KindForcedReroute}
 }
 
-// Book reads and writes the intents of an edge at one moment.
+// Book reads and writes intents: operators' commands, such as drains and bans, which are kept as records. It interprets them for the edge's
+// configuration and endpoints (View) at one moment (Now).
 type Book struct {
 	Store *records.Store
 	View  View
@@ -52,31 +64,33 @@ type Book struct {
 	IsRunning func(member string) bool
 }
 
-// Configured notes what a new configuration has changed. Call it before the configuration serves clients.
+// Configured must be called before a new configuration serves clients. It saves renames, and ends the manual shares of the routes that
+// the new file has changed.
 func (b *Book) Configured() error {
-	if err := b.noteSharing(); err != nil {
+	if err := b.recordSharing(); err != nil {
 		return err
 	}
-	err := b.noteNames()
-	return errors.Join(err, b.endShares(b.names(kindUpstream), true))
+	err := b.recordNames()
+	const justLoaded = true
+	return errors.Join(err, b.endOutdatedShares(b.formerNames(kindUpstream), justLoaded))
 }
 
-// noteSharing notes that the edge has begun or ceased to share commands. When it ceases, the shared intents stay in force as local copies.
-func (b *Book) noteSharing() error {
-	_, wasSharing := note[struct{}](b, kindSharing, "drains")
+// recordSharing records whether the edge shares commands by gossip. When it stops, the shared intents stay in force as local copies.
+func (b *Book) recordSharing() error {
+	_, wasSharing := readLocal[struct{}](b, kindCommandSharing, sharingKey)
 	switch {
 	case wasSharing == b.View.Shared:
 		return nil
 	case wasSharing:
 		KeepShared(b.Store, b.Now)
-		return b.dropNote(kindSharing, "drains")
+		return b.deleteLocal(kindCommandSharing, sharingKey)
 	}
-	return b.writeNote(kindSharing, "drains", struct{}{})
+	return b.writeLocal(kindCommandSharing, sharingKey, struct{}{})
 }
 
-// KeepShared makes local copies of the shared intents, so that they stay in force when the edge stops sharing them or joins another cluster.
+// KeepShared keeps the shared intents in force when the edge stops sharing them or joins another cluster, by making local copies.
 func KeepShared(s *records.Store, now time.Time) {
-	if _, shared := note[struct{}](&Book{Store: s, Now: now}, kindSharing, "drains"); !shared {
+	if _, shared := readLocal[struct{}](&Book{Store: s, Now: now}, kindCommandSharing, sharingKey); !shared {
 		return
 	}
 	for _, kind := range []string{KindDrain, KindHostDrain, KindShare, KindBan, KindGroupBan} {
@@ -84,7 +98,7 @@ func KeepShared(s *records.Store, now time.Time) {
 			if r.Local {
 				continue
 			}
-			if local, found := s.Get(kind, r.Key, true, now); found && isPinned(local, now) {
+			if local, found := s.Get(kind, r.Key, localRecord, now); found && isPinned(local, now) {
 				continue // A command with --local overrides the shared record.
 			}
 			r.Local = true
@@ -97,10 +111,10 @@ func KeepShared(s *records.Store, now time.Time) {
 func (b *Book) Prolong() {
 	b.prolongDrains()
 	b.prolongShares()
-	for _, kind := range []string{kindSharing, kindUpstream, kindListener, kindRouting, kindWithdrawal} {
+	for _, kind := range []string{kindCommandSharing, kindUpstream, kindListener, kindRouting, kindWithdrawal} {
 		for _, r := range b.Store.List(kind, b.Now) {
 			if r.Local && r.Applies(b.Now) {
-				b.prolong(r, noteTTL)
+				b.prolong(r, localStateTTL)
 			}
 		}
 	}
@@ -110,14 +124,15 @@ func (b *Book) Prolong() {
 func (b *Book) prolong(r records.Record, ttl time.Duration) {
 	end := r.Until
 	if r.Deleted {
-		end = r.Remembered
+		end = r.Remembered // When the store forgets the deletion.
 	}
 	if end.Sub(b.Now) < ttl/2 {
 		b.Store.Prolong(r.Kind, r.Key, r.Local, b.Now.Add(ttl))
 	}
 }
 
-// list returns the records of a kind that concern this edge, including deletions. Gossip also brings shared records to an edge that does not share drains.
+// list returns the records of a kind, including deletions. On an edge that does not share commands, it skips the shared records, which
+// gossip delivers anyway.
 func (b *Book) list(kind string) []records.Record {
 	return slices.DeleteFunc(b.Store.List(kind, b.Now), func(r records.Record) bool { return !r.Local && !b.View.Shared })
 }
@@ -125,13 +140,13 @@ func (b *Book) list(kind string) []records.Record {
 // isLocal reports whether a command with or without --local writes local records.
 func (b *Book) isLocal(flag bool) bool { return flag || !b.View.Shared }
 
-// command writes the record of a command. A shared record also replaces what an earlier command with --local has written here.
-func (b *Book) command(r records.Record) (records.Record, error) {
+// writeCommand writes the record of a command. A shared record also replaces what an earlier command with --local has written here.
+func (b *Book) writeCommand(r records.Record) (records.Record, error) {
 	r, err := b.Store.Write(r, b.Now)
 	if err != nil || r.Local {
 		return r, err
 	}
-	if _, found := b.Store.Get(r.Kind, r.Key, true, b.Now); found {
+	if _, found := b.Store.Get(r.Kind, r.Key, localRecord, b.Now); found {
 		b.copyToLocal(r)
 	}
 	return r, nil
@@ -142,17 +157,17 @@ func (b *Book) copyToLocal(r records.Record) {
 	b.Store.Merge(r, b.Now)
 }
 
-// pin is part of the value of each record that a command writes.
+// pin is part of the value of a drain, a share or a ban. Pinned means that the command was given for this edge alone.
 type pin struct {
 	Pinned bool `json:"pinned,omitempty"`
 }
 
-// isPinned reports whether a record is in force and was written by a command for this edge alone. Such a record holds whatever other edges write later.
+// isPinned reports whether a record is pinned and in force. Later commands on other edges do not override such a record.
 func isPinned(r records.Record, now time.Time) bool {
 	return r.Local && r.Applies(now) && decode[pin](r).Pinned
 }
 
-// replaces reports whether r decides instead of other. The later record wins, and a shared record wins over its own local copy.
+// replaces reports whether r takes precedence over other. The later record wins, and a shared record wins over its own local copy.
 func replaces(r, other records.Record) bool {
 	oneIsCopy := r.Stamp == other.Stamp && r.Local != other.Local
 	if oneIsCopy {
@@ -161,8 +176,8 @@ func replaces(r, other records.Record) bool {
 	return r.After(other)
 }
 
-// origin returns the words with which the status says where the command of a record was given. They are empty for a local command on an edge without gossip.
-func (b *Book) origin(r records.Record, pinned bool) string {
+// originText says, for the status, where the command of a record was given. It is empty for a local command on an edge without gossip.
+func (b *Book) originText(r records.Record, pinned bool) string {
 	switch {
 	case !pinned:
 		return " on " + r.Host()
@@ -172,30 +187,31 @@ func (b *Book) origin(r records.Record, pinned bool) string {
 	return ""
 }
 
-// note returns the value of a local record.
-func note[T any](b *Book, kind, key string) (value T, found bool) {
-	r, found := b.Store.Get(kind, key, true, b.Now)
+// readLocal returns the value of a local record.
+func readLocal[T any](b *Book, kind, key string) (value T, found bool) {
+	r, found := b.Store.Get(kind, key, localRecord, b.Now)
 	if !found || !r.Applies(b.Now) {
 		return value, false
 	}
 	return decode[T](r), true
 }
 
-// notes returns the local records of a kind that apply.
-func (b *Book) notes(kind string) []records.Record {
+// listLocal returns the local records of a kind that apply.
+func (b *Book) listLocal(kind string) []records.Record {
 	return slices.DeleteFunc(b.Store.List(kind, b.Now), func(r records.Record) bool { return !r.Local || !r.Applies(b.Now) })
 }
 
-func (b *Book) writeNote(kind, key string, value any) error {
-	_, err := b.Store.Write(records.Record{Kind: kind, Key: key, Local: true, Value: encode(value), Until: b.Now.Add(noteTTL)}, b.Now)
+func (b *Book) writeLocal(kind, key string, value any) error {
+	_, err := b.Store.Write(records.Record{Kind: kind, Key: key, Local: true, Value: encode(value), Until: b.Now.Add(localStateTTL)}, b.Now)
 	return err
 }
 
-func (b *Book) dropNote(kind, key string) error {
-	_, err := b.Store.Write(deletion(kind, key, true, b.Now.Add(time.Minute)), b.Now)
+func (b *Book) deleteLocal(kind, key string) error {
+	_, err := b.Store.Write(deletion(kind, key, localRecord, b.Now.Add(time.Minute)), b.Now)
 	return err
 }
 
+// deletion returns a tombstone, which overrides earlier records with its key.
 func deletion(kind, key string, local bool, remembered time.Time) records.Record {
 	return records.Record{Kind: kind, Key: key, Local: local, Deleted: true, Remembered: remembered}
 }

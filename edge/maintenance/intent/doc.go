@@ -15,7 +15,7 @@
 //
 // # When a record ends
 //
-//   - A drain ends when an operator enables its target, when its pod is gone, or a week after the last edge has lost its endpoint.
+//   - A drain ends when an operator enables its target, when its pod is gone, or at most a week after any edge last had its endpoint.
 //   - A share ends on an edge when that edge loads a file that lacks the route, or that has a different share for the route. The share
 //     never returns on that edge, but stays in force on the other edges. An edge that joins later, or gets the route later, applies the
 //     share too, unless the share has ended on all edges that used it.
@@ -40,8 +40,8 @@
 // A local record from a command is pinned, which means that it stays in force whatever other edges write later. For example, after
 // `mqedge drain node2 --local`, an `enable` on a different edge does not end the drain on this edge.
 //
-// The remaining local records are copies of shared records, and have the same stamps. These copies keep an intent in force after the edge
-// has stopped sharing drains.
+// The remaining local records are copies of shared records, and have the same stamps (logical timestamps). These copies keep an intent in
+// force after the edge has stopped sharing drains.
 //
 // # Compatibility
 //

@@ -12,8 +12,9 @@ import (
 )
 
 const (
+	// maxGroupsOfDrain limits how many groups the drain of one endpoint can be part of. A group is a node or a host, drained as a whole.
 	maxGroupsOfDrain = 3
-	// maxDrainValue is the size of a value that gossip carries.
+	// maxDrainValue is the maximum size of a value that gossip carries.
 	maxDrainValue = 512
 )
 
@@ -35,16 +36,19 @@ func (h How) OverOr(configured time.Duration) time.Duration {
 
 // Command identifies a drain command on every edge.
 type Command struct {
-	Target Target `json:"target"` // With an address, not a name of an endpoint.
-	Stamp  uint64 `json:"stamp"`
+	Target Target `json:"target"` // Its Endpoint, if set, is an address.
+	Stamp  uint64 `json:"stamp"`  // The logical timestamp of its first record.
 	Local  bool   `json:"local,omitempty"`
 }
 
-// Drain stops new connections to the endpoints of a target and evicts their clients, unless they are to stay. The target must come from [State.Find].
+// Drain stops new connections to the endpoints of a target and evicts their clients, unless they are to stay. The target must come from
+// [State.Find].
 func (b *Book) Drain(t Target, how How) (Command, error) {
 	s := b.Desired()
 	c := Command{Target: t, Local: b.isLocal(how.Local)}
-	c.Target.GoneName = "" // Older edges would not repeat it in their reports. A wait uses [Drains.ForAnother] instead.
+	// GoneName tells a vanished endpoint from the one that has its address now. Older versions would drop that field from their progress
+	// reports, which would then not match this Command. So reports use [Drains.ForAnother] to tell the two endpoints apart.
+	c.Target.GoneName = ""
 	value := drainValue{Keep: how.Keep, Force: how.Force, pin: pin{c.Local}}
 	if how.Over != nil {
 		value.Over = how.Over.String()
@@ -52,28 +56,31 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 	endpoints := s.Of(t)
 	overridden := s.Drains.latestStamp(endpoints)
 	write := func(kind, key string, v drainValue) error {
-		after := max(overridden, c.Stamp)
-		r, err := b.command(records.Record{Kind: kind, Key: key, Local: c.Local, Value: v.encode(), Stamp: after, Until: b.Now.Add(drainTTL)})
+		stampToExceed := max(overridden, c.Stamp)
+		r, err := b.writeCommand(records.Record{
+			Kind: kind, Key: key, Local: c.Local, Value: v.encode(), Stamp: stampToExceed, Until: b.Now.Add(drainTTL),
+		})
 		if c.Stamp == 0 { // The first record identifies the command.
 			c.Stamp = r.Stamp
 		}
 		return err
 	}
 	// The group comes first, so that an edge that enables one of its endpoints always writes a later stamp than the group has.
-	if t.group() != "" {
-		own := value
-		own.Addresses = t.Addresses
-		if err := write(KindHostDrain, t.group(), own); err != nil {
+	if t.groupKey() != "" {
+		groupValue := value
+		groupValue.Addresses = t.Addresses
+		if err := write(KindHostDrain, t.groupKey(), groupValue); err != nil { // KindHostDrain and Hosts cover nodes too.
 			return c, withRemedy(err, "drain", c.Local)
 		}
 	}
 	emptied := s.EmptiedBy(t)
-	for _, e := range s.Drains.recorded(t, endpoints, c.Local) {
-		own := value
-		own.Guarded = !slices.Contains(emptied, e.Upstream)
-		own.Hosts = s.Drains.groupsOf(e.Subject(), t.group(), c.Local)
-		s.describe(&own, e, t, endpoints)
-		if err := write(KindDrain, e.Key(), own); err != nil {
+	for _, e := range s.Drains.endpointsToRecord(t, endpoints, c.Local) {
+		endpointValue := value
+		// Evictions pause while clients have nowhere to go, unless the operator knowingly empties the upstream.
+		endpointValue.Guarded = !slices.Contains(emptied, e.Upstream)
+		endpointValue.Hosts = s.Drains.groupKeysFor(e.Subject(), t.groupKey(), c.Local)
+		s.addIdentity(&endpointValue, e, t, endpoints)
+		if err := write(KindDrain, e.Key(), endpointValue); err != nil {
 			return c, withRemedy(err, "drain", c.Local)
 		}
 		b.overridePin(e, c.Local)
@@ -84,21 +91,22 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 // latestStamp returns the stamp that a new command about some endpoints has to exceed, or 0.
 func (d *Drains) latestStamp(endpoints []EndpointState) (latest uint64) {
 	for _, e := range endpoints {
-		for _, r := range d.about(e.Subject()) {
+		for _, r := range d.recordsFor(e.Subject()) {
 			latest = max(latest, r.Stamp)
 		}
 	}
 	return latest
 }
 
-// describe adds to the drain of an endpoint what is needed to recognise the endpoint later. Drained are all endpoints of the target.
-func (s *State) describe(v *drainValue, e EndpointState, t Target, drained []EndpointState) {
+// addIdentity adds to v what is needed to recognise the endpoint e later.
+func (s *State) addIdentity(v *drainValue, e EndpointState, t Target, targetEndpoints []EndpointState) {
 	v.Name = e.Name
 	v.Node = e.Node
 	v.Pod = e.Pod
-	v.Source = s.Drains.listed[e.Place].Source
-	v.Former = s.Drains.former[e.Upstream]
-	if unnamedOn(e.Subject(), strings.Fields(t.Addresses)) {
+	v.Source = s.Drains.knownEndpoints[e.Place].Source
+	v.Former = s.Drains.formerNames[e.Upstream]
+	// An endpoint without a name or a node is tied to a drained host only by its address, so its drain ends if the host moves.
+	if isUnnamedAt(e.Subject(), strings.Fields(t.Addresses)) {
 		v.DrainedWithHost = t.Host
 	}
 	if sockets := s.Drains.sockets(); t.Node != "" && sockets.IsLoopback(e.Address) {
@@ -107,10 +115,11 @@ func (s *State) describe(v *drainValue, e EndpointState, t Target, drained []End
 	// If the operator has named the host in the endpoint's address, the drain stays with that address and does not follow the endpoint.
 	drainedByAddress := balancer.IsOnHost(e.Address, t.Host)
 	v.Unique = !drainedByAddress && s.hasUniqueLabel(e)
-	v.SkippedUpstreams = s.skippedUpstreams(e, drained)
+	v.SkippedUpstreams = s.skippedUpstreams(e, targetEndpoints)
 }
 
-// hasUniqueLabel reports whether an endpoint has a name or a node, and no other current endpoint of its upstream has the same name and node.
+// hasUniqueLabel reports whether an endpoint has a name or a node, and no other current endpoint of its upstream has the same name and
+// node.
 func (s *State) hasUniqueLabel(e EndpointState) bool {
 	own := e.Subject().label()
 	if own.isEmpty() {
@@ -125,8 +134,8 @@ func (s *State) hasUniqueLabel(e EndpointState) bool {
 	return true
 }
 
-// skippedUpstreams returns the other upstreams that have the address of an endpoint, and in which the command does not drain it. The result is never nil,
-// because nil marks the records of released versions.
+// skippedUpstreams returns the other upstreams that have e's address, and in which the command does not drain it. The result is never nil,
+// because nil marks the records of older versions.
 func (s *State) skippedUpstreams(e EndpointState, drained []EndpointState) []string {
 	skipped := []string{}
 	for _, other := range s.Endpoints {
@@ -142,13 +151,13 @@ func containsPlace(endpoints []EndpointState, p Place) bool {
 	return slices.ContainsFunc(endpoints, func(e EndpointState) bool { return e.Place == p })
 }
 
-// groupsOf returns the groups that a new drain of an endpoint is part of: that of its command, and those of the drain that it replaces.
-func (d *Drains) groupsOf(e Subject, group string, local bool) (groups []string) {
+// groupKeysFor returns the groups that a new drain of an endpoint is part of: that of its command, and those of the drain that it replaces.
+func (d *Drains) groupKeysFor(e Subject, group string, local bool) (groups []string) {
 	// The nodes of several hosts can have the same loopback address, and so share one record.
 	ofOtherMachines := slicesx.Filter(d.byAddress[e.Address], func(r *drainRecord) bool { return d.isForOtherMachine(r, e) })
-	for _, r := range slices.Concat(d.about(e), ofOtherMachines) {
+	for _, r := range slices.Concat(d.recordsFor(e), ofOtherMachines) {
 		isReplaced := r.place == e.Place && r.Local == local
-		if r.live && isReplaced {
+		if r.active && isReplaced {
 			groups = r.Hosts
 		}
 	}
@@ -167,7 +176,7 @@ func (v drainValue) encode() []byte {
 }
 
 // CommandOf returns the arguments with which an operator can repeat or end the drain of an endpoint. The target is the node or the host
-// with which the endpoint was drained, unless a later command has let the clients of another of its endpoints stay.
+// with which the endpoint was drained. It is the endpoint alone if part of that node or host has since been enabled, or keeps its clients.
 func (s *State) CommandOf(e EndpointState) (Target, How) {
 	r := e.Drain.record
 	how := How{Local: r.Pinned}
@@ -180,9 +189,9 @@ func (s *State) CommandOf(e EndpointState) (Target, How) {
 	}
 	keepsClients := func(other EndpointState) bool { return other.Drain == nil || other.Drain.Keep }
 	for _, key := range groups {
-		t, err := s.Find(groupOf(key, ""))
-		canBeTyped := err == nil && (t.Node == "" || s.meansNode(t.Node))
-		if canBeTyped && !slices.ContainsFunc(s.Of(t), keepsClients) {
+		t, err := s.Find(targetOfGroup(key, ""))
+		worksAsArgument := err == nil && (t.Node == "" || s.isNodeArgument(t.Node))
+		if worksAsArgument && !slices.ContainsFunc(s.Of(t), keepsClients) {
 			return t, how
 		}
 	}
@@ -198,11 +207,11 @@ func (b *Book) Enable(t Target, local bool) error {
 	write := func(kind, key string) error {
 		r := deletion(kind, key, local, b.Now.Add(drainTTL))
 		r.Stamp = overridden
-		_, err := b.command(r)
+		_, err := b.writeCommand(r)
 		return withRemedy(err, "enable", local)
 	}
-	if t.group() != "" {
-		if err := write(KindHostDrain, t.group()); err != nil {
+	if t.groupKey() != "" {
+		if err := write(KindHostDrain, t.groupKey()); err != nil {
 			return err
 		}
 	}
@@ -219,51 +228,53 @@ func (b *Book) Enable(t Target, local bool) error {
 
 // keysToEnable returns the sorted keys of all drains of endpoints that have to be deleted to enable a target.
 //
-// A drain may have been given under another name of the upstream, or at another address. Other edges may still use those, and a deletion has no value
-// that could tell them of the change. So each such key gets its own deletion.
+// A drain may have been given under a former name of the upstream, or at a former address, which other edges may still use. A deletion
+// carries nothing but its key, so each former key gets its own deletion.
 func (d *Drains) keysToEnable(t Target, endpoints []EndpointState, local bool) []string {
 	var keys []string
-	for _, e := range d.recorded(t, endpoints, local) {
-		for _, name := range d.former.all(e.Upstream) {
+	for _, e := range d.endpointsToRecord(t, endpoints, local) {
+		for _, name := range d.formerNames.withFormer(e.Upstream) {
 			keys = append(keys, Place{name, e.Address}.Key())
 		}
-		for _, r := range d.about(e.Subject()) {
-			if r.live && r.Kind == KindDrain {
+		for _, r := range d.recordsFor(e.Subject()) {
+			if r.active && r.Kind == KindDrain {
 				keys = append(keys, r.Key)
 			}
 		}
 	}
-	for _, r := range d.partsOf(records.Record{Key: t.group(), Local: local}) {
+	for _, r := range d.partsOf(records.Record{Key: t.groupKey(), Local: local}) {
 		keys = append(keys, r.Key)
 	}
 	slices.Sort(keys)
 	return slices.Compact(keys)
 }
 
-// overridePin lets a shared command that was given on this edge replace a pinned drain with another key, such as that of the endpoint's host.
+// overridePin lets a command for all edges, given on this edge, override a pinned (--local) drain of e. That drain may have a different
+// key, such as that of e's host. The latest local record counts, so a local copy of the command's record overrides it.
 func (b *Book) overridePin(e EndpointState, local bool) {
 	hasPinnedDrain := e.Drain != nil && e.Drain.record.Pinned
 	if local || !hasPinnedDrain {
 		return
 	}
-	if r, found := b.Store.Get(KindDrain, e.Key(), false, b.Now); found {
+	if r, found := b.Store.Get(KindDrain, e.Key(), sharedRecord, b.Now); found {
 		b.copyToLocal(r)
 	}
 }
 
 // Records returns the shared records of a drain command, for an edge that gossip has not reached yet.
 func (b *Book) Records(c Command) []records.Record {
-	kind, key := c.Target.record()
-	r, found := b.Store.Get(kind, key, false, b.Now)
+	kind, key := c.Target.recordKey()
+	r, found := b.Store.Get(kind, key, sharedRecord, b.Now)
 	if !found {
 		return nil
 	}
 	return append([]records.Record{r}, b.drains().partsOf(r)...)
 }
 
-// Knows reports whether the record of a drain command, or a later one with its key, is here, and whether that has ended the drain.
+// Knows reports whether this edge has the record of a drain command, or a later record with its key. ended means that the record is
+// deleted, expired or missing.
 func (b *Book) Knows(c Command) (known, ended bool) {
-	kind, key := c.Target.record()
+	kind, key := c.Target.recordKey()
 	r, found := b.Store.Get(kind, key, c.Local, b.Now)
 	known = found && r.Stamp >= c.Stamp
 	ended = !r.Applies(b.Now)

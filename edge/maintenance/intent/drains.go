@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// drainTTL is how long a drain lasts after the last edge has lost its endpoint. Addresses that come and go would otherwise accumulate.
+// drainTTL is the longest time that a drain lasts once no edge has its endpoint. Addresses that come and go would otherwise accumulate.
 const drainTTL = 7 * 24 * time.Hour
 
 // Place is an endpoint of an upstream.
@@ -30,56 +30,62 @@ func parsePlace(key string) (Place, bool) {
 	return Place{key[:i], key[i+1:]}, true
 }
 
-// drainValue is the value of a [KindDrain] record, whose key is a [Place], and of a [KindHostDrain] record, which drains a group: a host or a node.
+// drainValue is the value of a [KindDrain] record, whose key is a [Place], and of a [KindHostDrain] record, which despite its name drains
+// either kind of group: a host or a node.
 //
-// The drain of a group is also written as a drain of each endpoint that the commanding edge has there, because released versions know only those. It holds for as
-// long as one of these parts does. So it ends when an edge of any version has enabled them all.
+// Older versions know only drains of endpoints. So the command for a group also writes a drain for each of the group's endpoints, called a
+// part. The group stays drained while any part is in force, so an edge of any version can end the drain by enabling all parts.
 type drainValue struct {
 	Over  string `json:"over,omitempty"` // Without it, each edge uses its own drain.over.
 	Keep  bool   `json:"keep,omitempty"`
 	Force bool   `json:"force,omitempty"`
-	// Guarded is set if the command has left its upstream another endpoint. The clients then wait for one that works, even if that one disappears.
+	// Guarded makes evictions pause while no endpoint can take the clients. It is set unless the command has drained the upstream's last
+	// endpoint, which the operator does on purpose. It stays set if the remaining endpoints disappear later.
 	Guarded bool `json:"guarded,omitempty"`
 
 	// These describe the endpoint as the command has found it.
 	Name   string `json:"name,omitempty"`
 	Node   string `json:"node,omitempty"`
-	Pod    string `json:"pod,omitempty"` // Its UID.
-	Source string `json:"source,omitempty"`
+	Pod    string `json:"pod,omitempty"`    // Its UID.
+	Source string `json:"source,omitempty"` // Its discovery source.
 	Unique bool   `json:"unique,omitempty"` // The name and the node identify it in its upstream, so the drain can follow it to another address.
-	// DrainedWithHost is set for an endpoint without a name that is drained only because it has the address of a drained host. It is the name of that host.
+	// DrainedWithHost names the drained host, if the endpoint is unnamed and is drained only because it has that host's address.
 	DrainedWithHost string `json:"beside,omitempty"`
-	// Machine identifies the host of the commanding edge, if it has drained a node at a loopback address.
+	// Machine identifies the host of the commanding edge, if it has drained a node at a loopback address. On other hosts, that address may
+	// be a different node.
 	Machine uint32 `json:"machine,omitempty"`
 
-	Hosts  []string `json:"hosts,omitempty"`  // The keys of the groups that this drain is part of.
+	Hosts  []string `json:"hosts,omitempty"`  // The keys of the groups (hosts or nodes) that this drain is part of.
 	Former []string `json:"former,omitempty"` // Former names of the upstream, which other edges may still use.
-	// SkippedUpstreams are the other upstreams that had the address, and in which the command did not drain it. It is nil in the records of released versions.
+	// SkippedUpstreams are the other upstreams that had the address, and in which the command did not drain it. Older versions leave it nil.
 	SkippedUpstreams []string `json:"spared,omitzero"`
 
-	Addresses string `json:"addresses,omitempty"` // For a host, as in [Target].
-	pin
+	Addresses string `json:"addresses,omitempty"` // The addresses of a drained host, separated by spaces.
+	pin              // Whether the drain is for this edge alone.
 }
 
-// drainRecord is a decoded drain, or its deletion.
+// drainRecord is a decoded drain, or its deletion: the tombstone that `mqedge enable` writes.
 type drainRecord struct {
 	records.Record
 	drainValue
-	live bool // The drain is in force: it is not a deletion, and has not expired.
+	active bool // The drain is in force: it is not a deletion, and has not expired.
 
 	// For the drain of an endpoint.
-	place Place
-	moved bool // The endpoint has another address now.
+	place          Place
+	addressChanged bool
 
 	// For the drain of a group.
 	includes func(Subject) bool
 	pods     []string // The pods that the command has found there.
 }
 
+// recordAt returns a stand-in record, for comparing a place's upstream with [Drains.matchesUpstream].
+func recordAt(p Place) *drainRecord { return &drainRecord{place: p} }
+
 func (r *drainRecord) subject() Subject { return Subject{r.place, r.Name, r.Node} }
 
 // isPartOf reports whether the record is a drain in force that was written for the group with this key.
-func (r *drainRecord) isPartOf(group string) bool { return r.live && slices.Contains(r.Hosts, group) }
+func (r *drainRecord) isPartOf(group string) bool { return r.active && slices.Contains(r.Hosts, group) }
 
 // Drain is a drain by hand.
 type Drain struct {
@@ -97,33 +103,38 @@ type Drains struct {
 	endpoints, groups []drainRecord
 	byAddress         map[string][]*drainRecord
 	byPod             map[string][]*drainRecord
-	away              map[label][]*drainRecord // Those whose endpoint is not at its address.
+	byLabel           map[label][]*drainRecord // The drains whose endpoint has left its address, by the endpoint's name and node.
 
-	listed  map[Place]Endpoint // The endpoints of the view.
-	former  names              // The former names of the upstreams. Each upstream of the configuration has an entry.
-	renamed Successors         // The reverse of former.
-	added   map[string]uint64  // As in [nameValue], by upstream.
-	changed uint64             // The stamp of the latest change of the upstreams.
-	book    Book               // Without the store and the pools.
+	knownEndpoints map[Place]Endpoint // The endpoints of the [View].
+	formerNames    formerNames        // The former names of the upstreams. Each upstream of the configuration has an entry.
+	successors     Successors         // The reverse of formerNames.
+	addedAt        map[string]uint64  // By upstream. Drains up to this stamp (logical timestamp) predate the upstream.
+	reconfiguredAt uint64             // The stamp of the latest change of the upstreams.
+	book           Book               // Without the store and the pools.
 
-	locator func() locate.Map // As in [View].
-	indexed sync.Once
-	index   *sockets // Use [Drains.sockets].
-	inForce bool     // Something is drained. Deletions alone are not worth building that index.
+	// These find aliases: other addresses that reach a drained socket.
+	locator   func() locate.Map // As in [View].
+	indexed   sync.Once
+	index     *socketIndex // Use [Drains.sockets].
+	anyActive bool         // Some drain is in force. Otherwise aliases are not looked for.
 }
 
 // drains decodes and indexes the records of all drains.
 func (b *Book) drains() *Drains {
-	d := &Drains{listed: b.View.endpoints(), former: b.names(kindUpstream), book: Book{View: View{Member: b.View.Member, Over: b.View.Over}}}
-	d.renamed = d.former.successors()
+	d := &Drains{
+		knownEndpoints: b.View.endpoints(),
+		formerNames:    b.formerNames(kindUpstream),
+		book:           Book{View: View{Member: b.View.Member, Over: b.View.Over}},
+	}
+	d.successors = d.formerNames.successors()
 	d.locator = b.View.Locate
 	for _, r := range b.list(KindDrain) {
 		if place, ok := parsePlace(r.Key); ok {
-			d.endpoints = append(d.endpoints, drainRecord{Record: r, drainValue: decode[drainValue](r), place: place, live: r.Applies(b.Now)})
+			d.endpoints = append(d.endpoints, drainRecord{Record: r, drainValue: decode[drainValue](r), place: place, active: r.Applies(b.Now)})
 		}
 	}
 	if len(d.endpoints) > 0 {
-		d.added, d.changed = b.upstreamChanges()
+		d.addedAt, d.reconfiguredAt = b.upstreamChanges()
 		d.indexEndpoints()
 	}
 	for _, r := range b.list(KindHostDrain) {
@@ -132,37 +143,39 @@ func (b *Book) drains() *Drains {
 	return d
 }
 
-// indexEndpoints indexes each drain of an endpoint by its address, and also by what finds the endpoint at another address: its pod, or else its label.
+// indexEndpoints indexes each drain of an endpoint by its address, and also by what finds the endpoint at another address: its pod, or else
+// its label.
 func (d *Drains) indexEndpoints() {
 	d.byAddress = make(map[string][]*drainRecord)
 	d.byPod = make(map[string][]*drainRecord)
-	d.away = make(map[label][]*drainRecord)
+	d.byLabel = make(map[label][]*drainRecord)
 	for i := range d.endpoints {
 		r := &d.endpoints[i]
-		d.inForce = d.inForce || r.live
+		d.anyActive = d.anyActive || r.active
 		d.byAddress[r.place.Address] = append(d.byAddress[r.place.Address], r)
 		if r.Pod != "" {
 			d.byPod[r.Pod] = append(d.byPod[r.Pod], r)
-		} else if r.live {
-			d.locate(r)
+		} else if r.active {
+			d.detectMove(r)
 		}
 	}
 }
 
-// addGroup adds the drain of a host or a node, or its deletion. It skips a drain that has no part left, because all its endpoints have been enabled.
+// addGroup adds the drain of a host or a node, or its deletion. It skips a drain that has no part left, because all its endpoints have been
+// enabled.
 func (d *Drains) addGroup(r records.Record, now time.Time) {
-	group := drainRecord{Record: r, drainValue: decode[drainValue](r), live: r.Applies(now)}
-	if group.live {
+	group := drainRecord{Record: r, drainValue: decode[drainValue](r), active: r.Applies(now)}
+	if group.active {
 		parts := d.partsOf(r)
 		if len(parts) == 0 {
 			return
 		}
 		group.pods = podsOf(parts)
 	}
-	if t := groupOf(r.Key, group.Addresses); d.inForce {
-		group.includes = d.membersWithAliases(t)
+	if t := targetOfGroup(r.Key, group.Addresses); d.anyActive {
+		group.includes = d.memberOrAliasMatcher(t)
 	} else {
-		group.includes = d.members(t)
+		group.includes = d.memberMatcher(t)
 	}
 	d.groups = append(d.groups, group)
 }
@@ -189,12 +202,13 @@ func (d *Drains) partsOf(group records.Record) (parts []records.Record) {
 
 // Of returns the drain of an endpoint.
 func (d *Drains) Of(e Subject) (Drain, bool) {
-	r := d.deciding(e)
-	if r == nil || !r.live {
+	r := d.winningRecord(e)
+	if r == nil || !r.active {
 		return Drain{}, false
 	}
-	// The text is part of the API: the dashboard offers Enable for it, and the handover state of earlier versions is parsed by it.
-	drain := Drain{Reason: "drained by hand" + d.book.origin(r.Record, r.Pinned), Over: d.book.View.Over, Keep: r.Keep, Stamp: r.Stamp, record: r}
+	// "drained by hand" must not change: it is part of the API, and [Handover.Restore] finds the commanding host behind this prefix.
+	reason := "drained by hand" + d.book.originText(r.Record, r.Pinned)
+	drain := Drain{Reason: reason, Over: d.book.View.Over, Keep: r.Keep, Stamp: r.Stamp, record: r}
 	drain.Force = r.Force
 	if over, err := time.ParseDuration(r.Over); err == nil && over >= 0 {
 		drain.Over = over
@@ -204,15 +218,15 @@ func (d *Drains) Of(e Subject) (Drain, bool) {
 
 // EnabledAfter reports whether a command with a later stamp has enabled an endpoint.
 func (d *Drains) EnabledAfter(e Subject, stamp uint64) bool {
-	r := d.deciding(e)
-	enabled := r != nil && !r.live
+	r := d.winningRecord(e)
+	enabled := r != nil && !r.active
 	return enabled && r.Stamp > stamp
 }
 
-// ForAnother reports whether a command is not about an endpoint that its target means now. The endpoint may only have taken the address or the name of
-// the drained one, or be in an upstream that the command has skipped and that has been deleted since.
+// ForAnother reports whether c was given for another endpoint than e, although c's target matches e now. Either e has taken over the
+// address or the name of the drained endpoint, or the command had skipped e's upstream, which has since been deleted.
 func (d *Drains) ForAnother(c Command, e Subject) bool {
-	kind, key := c.Target.record()
+	kind, key := c.Target.recordKey()
 	return slices.ContainsFunc(slices.Concat(d.endpoints, d.groups), func(r drainRecord) bool {
 		ofCommand := r.Kind == kind && r.Key == key && r.Stamp >= c.Stamp // A later record with the same key also counts.
 		skipped := slices.Contains(r.SkippedUpstreams, e.Upstream)
@@ -220,10 +234,11 @@ func (d *Drains) ForAnother(c Command, e Subject) bool {
 	})
 }
 
-// deciding returns the latest command about an endpoint, unless this edge has a pinned drain of it. It returns nil if there is no command.
-func (d *Drains) deciding(e Subject) *drainRecord {
+// winningRecord returns the latest drain or deletion for an endpoint, or nil. But if the latest local record is a pinned drain, which was
+// given for this edge alone, it wins over later shared records.
+func (d *Drains) winningRecord(e Subject) *drainRecord {
 	var local, shared *drainRecord
-	for _, r := range d.about(e) {
+	for _, r := range d.recordsFor(e) {
 		if r.Local {
 			local = laterOf(local, r)
 		} else {
@@ -236,7 +251,7 @@ func (d *Drains) deciding(e Subject) *drainRecord {
 	case shared == nil:
 		return local
 	}
-	pinnedHere := local.live && local.Pinned
+	pinnedHere := local.active && local.Pinned
 	if pinnedHere || replaces(local.Record, shared.Record) {
 		return local
 	}
@@ -251,15 +266,15 @@ func laterOf(latest, r *drainRecord) *drainRecord {
 	return latest
 }
 
-// gone returns the drains whose endpoint is not in the view. It leaves out those of pods, because a pod never returns.
-func (d *Drains) gone(v *View) (gone []EndpointState) {
+// goneEndpoints returns the drained endpoints that are not in the view. It leaves out pods, because a pod never returns.
+func (d *Drains) goneEndpoints(v *View) (gone []EndpointState) {
 	if len(d.endpoints) == 0 || len(v.Upstreams) == 0 {
 		return nil // A process without upstreams only announces endpoints.
 	}
 	present := make(map[*drainRecord]bool)
 	for _, u := range v.Upstreams {
 		for _, e := range u.Endpoints {
-			for _, r := range d.about(e.subject(u.Name)) {
+			for _, r := range d.recordsFor(e.subject(u.Name)) {
 				present[r] = true
 			}
 		}
@@ -267,7 +282,7 @@ func (d *Drains) gone(v *View) (gone []EndpointState) {
 	for i := range d.endpoints {
 		r := &d.endpoints[i]
 		mayReturn := !present[r] && r.Pod == ""
-		if !r.live || !mayReturn {
+		if !r.active || !mayReturn {
 			continue
 		}
 		alreadyListed := len(gone) > 0 && gone[len(gone)-1].Place == r.place // A local record follows the shared one with the same key.
@@ -291,21 +306,21 @@ func (b *Book) prolongDrains() {
 	}
 }
 
-// prolongDrainsOf prolongs the drains and the deletions that concern an endpoint. It lets the deletions expire once they have no drain to override.
-// The drain of a group is prolonged with all its parts, because it ends with the last of them.
+// prolongDrainsOf prolongs the drains and the deletions that concern an endpoint. It lets the deletions expire once they have no drain to
+// override. The drain of a group is prolonged with all its parts, because it ends with the last of them.
 func (b *Book) prolongDrainsOf(e Subject, d *Drains) {
-	about := d.about(e)
-	hasDrain := slices.ContainsFunc(about, func(r *drainRecord) bool { return r.live })
+	concerning := d.recordsFor(e)
+	hasDrain := slices.ContainsFunc(concerning, func(r *drainRecord) bool { return r.active })
 	if !hasDrain {
 		return
 	}
-	for _, r := range about {
-		expired := !r.live && !r.Deleted
+	for _, r := range concerning {
+		expired := !r.active && !r.Deleted
 		if expired {
 			continue
 		}
 		b.prolong(r.Record, drainTTL)
-		if r.live && r.Kind == KindHostDrain {
+		if r.active && r.Kind == KindHostDrain {
 			for _, part := range d.partsOf(r.Record) {
 				b.prolong(part, drainTTL)
 			}

@@ -8,21 +8,24 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// Handover is format 1 of the intents in an upgrade. Released versions read and write it. Between later ones, the snapshot of the store counts instead.
+// Handover is the legacy format (format 1) in which an upgrade passes drains, shares and bans to or from an older version of mqedge. Newer
+// versions use a snapshot of the store instead. The older versions dictate the JSON names.
+//
+// Each command is either Shared, which means given for all edges, or pinned to this edge. A share is a route's percentage of clients.
 type Handover struct {
-	Drains      []handedDrain     `json:"list,omitempty"`
-	Exemptions  []handedExemption `json:"exempt,omitempty"`
-	Shares      []handedShare     `json:"shares,omitempty"`
-	EndedShares []handedEnd       `json:"ended_shares,omitempty"`
-	Bans        []handedBan       `json:"blocks,omitempty"`
+	Drains      []handedDrain      `json:"list,omitempty"`
+	Exemptions  []handedExemption  `json:"exempt,omitempty"`
+	Shares      []handedShare      `json:"shares,omitempty"`
+	EndedShares []handedEndedShare `json:"ended_shares,omitempty"`
+	Bans        []handedBan        `json:"blocks,omitempty"`
 }
 
 type handedDrain struct {
 	Place
 	Reason  string        `json:"reason"`
 	Over    time.Duration `json:"over,omitempty"`
-	HasOver bool          `json:"paced,omitempty"`
-	Keep    bool          `json:"keep,omitempty"`
+	HasOver bool          `json:"paced,omitempty"` // The command had --over.
+	Keep    bool          `json:"keep,omitempty"`  // The clients stay connected.
 	Stamp   uint64        `json:"word"`
 	Shared  bool          `json:"stays,omitempty"`
 }
@@ -30,21 +33,21 @@ type handedDrain struct {
 // handedExemption is an endpoint that is enabled on this edge while others drain it.
 type handedExemption struct {
 	Place
-	Stamp uint64 `json:"word"` // That of the drain.
+	Stamp uint64 `json:"word"` // The stamp of the drain.
 }
 
 type handedShare struct {
 	Route
-	Size   int       `json:"share"`
-	InFile int       `json:"file"`
+	Size   int       `json:"share"` // The manual share.
+	InFile int       `json:"file"`  // The share in the configuration file.
 	By     string    `json:"by"`
 	Since  time.Time `json:"since"`
 	Stamp  uint64    `json:"stamp"`
 	Shared bool      `json:"shared,omitempty"`
 }
 
-// handedEnd is a share that other edges may still use, while the file of this one has another.
-type handedEnd struct {
+// handedEndedShare is a manual share that a new configuration file has ended on this edge, while other edges may still use it.
+type handedEndedShare struct {
 	Route
 	Stamp uint64 `json:"stamp"`
 }
@@ -54,7 +57,7 @@ type handedBan struct {
 	Stamp uint64 `json:"stamp,omitempty"` // It is 0 unless the ban is shared.
 }
 
-// Handover returns the intents in force in the form that released versions understand.
+// Handover returns the intents in force in the form that older versions understand.
 func (b *Book) Handover() Handover {
 	s := b.Desired()
 	var h Handover
@@ -64,10 +67,10 @@ func (b *Book) Handover() Handover {
 		}
 	}
 	for _, r := range s.Drains.endpoints {
-		drainedOnOtherEdges := r.live && !r.Local
+		drainedOnOtherEdges := r.active && !r.Local
 		_, drainedHere := s.Drains.Of(r.subject())
 		if drainedOnOtherEdges && !drainedHere {
-			h.Exemptions = append(h.Exemptions, handedExemption{r.place, r.Stamp})
+			h.Exemptions = append(h.Exemptions, handedExemption{Place: r.place, Stamp: r.Stamp})
 		}
 	}
 	for route, share := range s.Shares {
@@ -76,19 +79,19 @@ func (b *Book) Handover() Handover {
 			Stamp: share.record.Stamp, Shared: !isPinned(share.record, b.Now),
 		})
 	}
-	for _, r := range b.notes(kindEndedShare) {
+	for _, r := range b.listLocal(kindShareStatus) {
 		if route, ok := parseRoute(r.Key); ok {
-			h.EndedShares = append(h.EndedShares, handedEnd{route, decode[unusedShare](r).Stamp})
+			h.EndedShares = append(h.EndedShares, handedEndedShare{Route: route, Stamp: decode[shareStatus](r).Stamp})
 		}
 	}
 	for _, ban := range s.Bans.All() {
-		if ban.ClientID == "" { // Released versions know no bans of groups.
+		if ban.ClientID == "" { // Older versions can ban only client ids.
 			continue
 		}
 		if ban.pinned {
 			ban.Stamp = 0
 		}
-		h.Bans = append(h.Bans, handedBan{ban, ban.Stamp})
+		h.Bans = append(h.Bans, handedBan{Ban: ban, Stamp: ban.Stamp})
 	}
 	return h
 }
@@ -102,12 +105,13 @@ func (b *Book) handedDrain(p Place, d *Drain) handedDrain {
 	return h
 }
 
-// Restore writes the intents of a released version into a store. Shared ones become local copies, which the records from gossip replace.
+// Restore writes the intents of an older version into a store, as local (not gossiped) records. A shared intent keeps its stamp (logical
+// timestamp) and owner, so that it counts as a copy of the gossiped record, which replaces it. A pinned intent is written anew.
 func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 	b := Book{Store: s, Now: now}
-	restore := func(r records.Record, stamp uint64, shared bool, by string) {
+	restore := func(r records.Record, stamp uint64, keepStamp bool, by string) {
 		r.Local = true
-		if shared {
+		if keepStamp {
 			r.Stamp = stamp
 			r.Owner = by
 			s.Merge(r, now)
@@ -117,10 +121,11 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 		err = errors.Join(err, failed)
 	}
 	for _, exemption := range h.Exemptions { // Each becomes a deletion that is just later than the drain which it overrides.
-		restore(deletion(KindDrain, exemption.Key(), true, now.Add(drainTTL)), exemption.Stamp+1, true, "")
+		const keepStamp = true
+		restore(deletion(KindDrain, exemption.Key(), localRecord, now.Add(drainTTL)), exemption.Stamp+1, keepStamp, "")
 	}
 	for _, d := range h.Drains {
-		v := drainValue{Keep: d.Keep, pin: pin{!d.Shared}}
+		v := drainValue{Keep: d.Keep, pin: pin{Pinned: !d.Shared}}
 		if d.HasOver {
 			v.Over = d.Over.String()
 		}
@@ -128,12 +133,12 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 		restore(r, d.Stamp, d.Shared, strings.TrimPrefix(d.Reason, "drained by hand on "))
 	}
 	for _, sh := range h.Shares {
-		v := shareValue{&sh.Size, sh.InFile, sh.Since.Unix(), pin{!sh.Shared}}
+		v := shareValue{Share: &sh.Size, File: sh.InFile, Since: sh.Since.Unix(), pin: pin{Pinned: !sh.Shared}}
 		r := records.Record{Kind: KindShare, Key: sh.Key(), Value: encode(v), Until: now.Add(shareTTL)}
 		restore(r, sh.Stamp, sh.Shared, strings.TrimPrefix(sh.By, "by hand on "))
 	}
 	for _, ended := range h.EndedShares {
-		err = errors.Join(err, b.writeNote(kindEndedShare, ended.Key(), unusedShare{Stamp: ended.Stamp}))
+		err = errors.Join(err, b.writeLocal(kindShareStatus, ended.Key(), shareStatus{Stamp: ended.Stamp}))
 	}
 	for _, handed := range h.Bans {
 		ban := handed.Ban
@@ -141,7 +146,8 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 			continue
 		}
 		shared := handed.Stamp != 0
-		restore(banRecord(ban.Filter(), ban.Until, true, !shared), handed.Stamp, shared, ban.By)
+		pinned := !shared
+		restore(banRecord(ban.Filter(), ban.Until, localRecord, pinned), handed.Stamp, shared, ban.By)
 	}
 	return err
 }

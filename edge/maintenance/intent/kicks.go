@@ -40,7 +40,7 @@ func (b *Book) CheckKick(f group.Filter, lasts time.Duration) error {
 	return nil
 }
 
-// Kick disconnects a group of clients, and keeps them out for a time unless that is 0. It returns the record of the command.
+// Kick disconnects a group of clients, and bans them if lasts is not 0. local stands for --local. It returns the kick's record.
 func (b *Book) Kick(f group.Filter, lasts time.Duration, local bool) (records.Record, error) {
 	if lasts != 0 {
 		return b.Ban(f, lasts, local)
@@ -53,8 +53,8 @@ func (b *Book) Kick(f group.Filter, lasts time.Duration, local bool) (records.Re
 	return b.Store.Write(r, b.Now)
 }
 
-// kicks returns the kicks that are in force. It skips a kick whose filter is empty or has a condition of a later version, because it would select too
-// many clients.
+// kicks returns the kicks that are in force. It skips a kick whose filter is empty or has a condition that only a newer mqedge knows,
+// because it would select too many clients.
 func (b *Book) kicks() (kicks []Kick) {
 	for _, r := range b.list(KindKick) {
 		if !r.Applies(b.Now) {

@@ -11,8 +11,12 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
+// This file detects renames. Commands such as drain are stored under the names of upstreams and listeners, and a rename must not end them.
+// A new name counts as the rename of a removed one if both have a source in common: an upstream's address, DNS name or service, or a
+// listener's address.
+
 const (
-	maxFormerNames = 4  // They have to fit into the record of a drain.
+	maxFormerNames = 4  // A drain's record carries them to other edges, and its size is limited.
 	maxSources     = 64 // One common source is enough to recognise a rename.
 )
 
@@ -20,12 +24,13 @@ const (
 type nameValue struct {
 	Sources []uint32 `json:"sources,omitempty"` // Hashes, in ascending order.
 	Former  []string `json:"former,omitempty"`  // The latest first.
-	// Added is the stamp of the latest drain at the time when the name was added to the configuration. It is 0 for the names of the first configuration.
+	// Added is the stamp (logical time) of the latest drain when the name was added. Drains up to that stamp predate the name.
+	// It is 0 for the names of the first configuration.
 	Added uint64 `json:"added,omitempty"`
 }
 
-// noteNames records the names of upstreams and listeners, and which earlier ones they continue. Intents are kept by name, and a rename must not end them.
-func (b *Book) noteNames() error {
+// recordNames records the current and former names of upstreams and listeners.
+func (b *Book) recordNames() error {
 	var upstreams, listeners []named
 	for _, u := range b.View.Upstreams {
 		if !u.Removed {
@@ -35,7 +40,7 @@ func (b *Book) noteNames() error {
 	for _, l := range b.View.Listeners {
 		listeners = append(listeners, named{l.Name, hashSources(l.Addresses)})
 	}
-	return errors.Join(b.noteNamesOf(kindUpstream, upstreams), b.noteNamesOf(kindListener, listeners))
+	return errors.Join(b.recordNamesOf(kindUpstream, upstreams), b.recordNamesOf(kindListener, listeners))
 }
 
 // named is an upstream or a listener of the configuration, with the hashes of its sources or addresses.
@@ -44,30 +49,30 @@ type named struct {
 	sources []uint32
 }
 
-// noteNamesOf brings the notes of all upstreams or all listeners up to date. A new name that has a source of a removed one continues it.
-func (b *Book) noteNamesOf(kind string, current []named) (err error) {
-	before := b.notes(kind)
+// recordNamesOf updates the local records of all upstreams or all listeners.
+func (b *Book) recordNamesOf(kind string, current []named) (err error) {
+	before := b.listLocal(kind)
 	isFirstConfiguration := len(before) == 0
 	removed := findRemoved(before, current)
 	latestDrain := b.latestDrainStamp()
 	for _, n := range current {
-		value, known := note[nameValue](b, kind, n.name)
+		value, known := readLocal[nameValue](b, kind, n.name)
 		unchanged := known && slices.Equal(value.Sources, n.sources)
 		// A removal renews the other records, so that their stamps tell when the configuration has last changed.
-		if unchanged && len(removed.notes) == 0 {
+		if unchanged && len(removed.records) == 0 {
 			continue
 		}
 		value.Sources = n.sources
 		if !known && !isFirstConfiguration {
 			value.Added = latestDrain
-			value.Former = removed.continuedBy(n)
+			value.Former = removed.formerNamesOf(n)
 		}
 		value.Former = slices.DeleteFunc(value.Former, func(name string) bool { return name == n.name })
 		value.Former = value.Former[:min(len(value.Former), maxFormerNames)]
-		err = cmp.Or(err, b.writeNote(kind, n.name, value))
+		err = cmp.Or(err, b.writeLocal(kind, n.name, value))
 	}
-	for _, r := range removed.notes {
-		err = cmp.Or(err, b.dropNote(kind, r.Key))
+	for _, r := range removed.records {
+		err = cmp.Or(err, b.deleteLocal(kind, r.Key))
 	}
 	return err
 }
@@ -82,26 +87,26 @@ func (b *Book) latestDrainStamp() (latest uint64) {
 
 // removedNames are the upstreams or the listeners that a new configuration has removed.
 type removedNames struct {
-	notes    []records.Record
-	former   [][]string       // The former names of each of notes.
-	bySource map[uint32][]int // Indexes of notes.
+	records  []records.Record
+	former   [][]string       // The former names in each record.
+	bySource map[uint32][]int // Indexes into records.
 }
 
-// findRemoved returns those of the earlier notes whose names are not current.
+// findRemoved returns the earlier records whose names are not current.
 func findRemoved(before []records.Record, current []named) removedNames {
 	isCurrent := make(map[string]bool, len(current))
 	for _, n := range current {
 		isCurrent[n.name] = true
 	}
 	removed := removedNames{
-		notes:    slicesx.Filter(before, func(r records.Record) bool { return !isCurrent[r.Key] }),
+		records:  slicesx.Filter(before, func(r records.Record) bool { return !isCurrent[r.Key] }),
 		bySource: make(map[uint32][]int),
 	}
-	for i, r := range removed.notes {
+	for i, r := range removed.records {
 		value := decode[nameValue](r)
 		removed.former = append(removed.former, value.Former)
 		for _, source := range value.Sources {
-			if len(removed.bySource[source]) <= maxFormerNames { // A note could not keep any further names.
+			if len(removed.bySource[source]) <= maxFormerNames { // A record could not keep any further names.
 				removed.bySource[source] = append(removed.bySource[source], i)
 			}
 		}
@@ -109,15 +114,15 @@ func findRemoved(before []records.Record, current []named) removedNames {
 	return removed
 }
 
-// continuedBy returns the removed names that have a source in common with a new one, each followed by its own former names.
-func (r removedNames) continuedBy(n named) (former []string) {
-	var continued []int
+// formerNamesOf returns the removed names that have a source in common with a new one, each followed by its own former names.
+func (r removedNames) formerNamesOf(n named) (former []string) {
+	var matches []int
 	for _, source := range n.sources {
-		continued = append(continued, r.bySource[source]...)
+		matches = append(matches, r.bySource[source]...)
 	}
-	slices.Sort(continued)
-	for _, i := range slices.Compact(continued) {
-		former = append(former, r.notes[i].Key)
+	slices.Sort(matches)
+	for _, i := range slices.Compact(matches) {
+		former = append(former, r.records[i].Key)
 		former = append(former, r.former[i]...)
 	}
 	return former
@@ -132,12 +137,12 @@ func hashSources(sources []string) []uint32 {
 	return hashes[:min(len(hashes), maxSources)]
 }
 
-// names holds the former names of upstreams or of listeners, by their current ones.
-type names map[string][]string
+// formerNames holds the former names of upstreams or of listeners, by their current ones.
+type formerNames map[string][]string
 
-func (b *Book) names(kind string) names {
-	all := make(names)
-	for _, r := range b.notes(kind) {
+func (b *Book) formerNames(kind string) formerNames {
+	all := make(formerNames)
+	for _, r := range b.listLocal(kind) {
 		all[r.Key] = decode[nameValue](r).Former
 	}
 	return all
@@ -146,15 +151,15 @@ func (b *Book) names(kind string) names {
 // upstreamChanges returns [nameValue].Added of each upstream, and the stamp of the latest change of their names or sources.
 func (b *Book) upstreamChanges() (added map[string]uint64, latest uint64) {
 	added = make(map[string]uint64)
-	for _, r := range b.notes(kindUpstream) {
+	for _, r := range b.listLocal(kindUpstream) {
 		added[r.Key] = decode[nameValue](r).Added
 		latest = max(latest, r.Stamp)
 	}
 	return added, latest
 }
 
-// current returns the current names by the former ones. Of several successors it takes the last in alphabetical order.
-func (n names) current() (current map[string]string) {
+// currentByFormer maps former names to current ones. Of several successors it takes the last in alphabetical order.
+func (n formerNames) currentByFormer() (current map[string]string) {
 	for former, successors := range n.successors() {
 		if current == nil {
 			current = make(map[string]string)
@@ -164,34 +169,35 @@ func (n names) current() (current map[string]string) {
 	return current
 }
 
-// Successors holds the current names of upstreams, by a former one. It has several if new upstreams share a source of the removed one.
+// Successors maps an upstream's former name to its current names: one for each new upstream that has a source of the removed one.
 type Successors map[string][]string
 
-// Successors returns what has become of the upstreams that were renamed. It does not need the view.
-func (b *Book) Successors() Successors { return b.names(kindUpstream).successors() }
+// Successors returns what has become of the upstreams that were renamed. b.View may be unset, so it can be used to build the view.
+func (b *Book) Successors() Successors { return b.formerNames(kindUpstream).successors() }
 
-func (n names) successors() Successors {
+func (n formerNames) successors() Successors {
 	successors := make(Successors)
 	for name := range n {
-		for _, former := range n.all(name)[1:] {
+		for _, former := range n.withFormer(name)[1:] {
 			successors[former] = append(successors[former], name)
 		}
 	}
 	return successors
 }
 
-// continues reports whether [names.all] of a name has another one. Several names can continue the same one, if they share a source.
-func (n names) continues(name, other string) bool {
+// isOrWasNamed reports whether other is name itself, or one of its former names that has not been reused. Several names can have the same
+// former name.
+func (n formerNames) isOrWasNamed(name, other string) bool {
 	return name == other || !n.isCurrent(other) && slices.Contains(n[name], other)
 }
 
-func (n names) isCurrent(name string) bool {
+func (n formerNames) isCurrent(name string) bool {
 	_, found := n[name]
 	return found
 }
 
-// all returns a name and those of its former ones that have not been given to something else since.
-func (n names) all(name string) []string {
+// withFormer returns name, followed by its former names that have not been reused.
+func (n formerNames) withFormer(name string) []string {
 	list := []string{name}
 	for _, former := range n[name] {
 		if !n.isCurrent(former) {

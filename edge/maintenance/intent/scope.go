@@ -8,9 +8,15 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// This file decides which endpoints a target or the record of a drain concerns.
+// This file decides which endpoints a drain covers. A drain is stored under an upstream and an address, but endpoints move, addresses are
+// reused, and upstreams are renamed. The terms:
+//
+//   - A group is a node or a host that is drained as a whole.
+//   - An alias is another address of the same socket, such as emqx1.internal:1883 for 10.0.0.1:1883.
+//   - A successor is the new name of a renamed upstream.
+//   - A command has skipped an upstream that also had the drained address, but in which the command did not drain it.
 
-// Subject is an endpoint with the names that tell it from an earlier or later one at its place.
+// Subject is an endpoint with the names that distinguish it from an earlier or later endpoint at the same address.
 type Subject struct {
 	Place
 	Name, Node string
@@ -23,8 +29,8 @@ func (s Subject) label() label { return label{s.Name, s.Node} }
 
 func (l label) isEmpty() bool { return l == label{} }
 
-// contradicts reports whether two labels cannot be those of one endpoint. The nodes decide if both labels have one, and otherwise the names. The host of
-// a container does not count, because its agent may get another name.
+// contradicts reports whether two labels cannot be those of one endpoint. The nodes decide if both labels have one, and otherwise the
+// names. In a container's node name, CONTAINER@HOST, HOST is ignored, because it is the name of the announcing agent and may change.
 func (l label) contradicts(other label) bool {
 	bothHaveNodes := l.node != "" && other.node != ""
 	if bothHaveNodes {
@@ -42,18 +48,21 @@ func shortNode(node string) string {
 
 func hostOf(address string) string { return address[:max(strings.LastIndexByte(address, ':'), 0)] }
 
-// about returns all records that concern an endpoint: those at its address or at that of its replacement, those that have followed it from another
-// address, their deletions, and those of its host or node.
-func (d *Drains) about(e Subject) (found []*drainRecord) {
-	found = d.atAddressOf(e)
-	if d.inForce {
+// recordsFor returns all drains and deletions that concern e. They were written for:
+//   - e's address
+//   - an alias of e, if e is removed and not merely unready (see [Drains.replacements])
+//   - an earlier address of e's pod or label
+//   - e's node or host
+func (d *Drains) recordsFor(e Subject) (found []*drainRecord) {
+	found = d.recordsAtAddress(e)
+	if d.anyActive {
 		for _, replacement := range d.replacements(e) {
-			found = append(found, d.atAddressOf(replacement.Subject)...)
+			found = append(found, d.recordsAtAddress(replacement.Subject)...)
 		}
 	}
-	samePodOrLabel := slices.Concat(d.byPod[d.listed[e.Place].Pod], d.away[e.label()])
+	samePodOrLabel := slices.Concat(d.byPod[d.knownEndpoints[e.Place].Pod], d.byLabel[e.label()])
 	for _, r := range samePodOrLabel {
-		if r.place.Address != e.Address && d.namesUpstream(r, e.Upstream) {
+		if r.place.Address != e.Address && d.matchesUpstream(r, e.Upstream) {
 			found = append(found, r)
 		}
 	}
@@ -67,17 +76,19 @@ func (d *Drains) about(e Subject) (found []*drainRecord) {
 	return found
 }
 
-// atAddressOf returns the records that concern an endpoint because of its address.
-func (d *Drains) atAddressOf(e Subject) []*drainRecord {
-	return slicesx.Filter(d.byAddress[e.Address], func(r *drainRecord) bool { return d.reaches(r, e.Upstream) && !d.isOtherEndpoint(r, e) })
+// recordsAtAddress returns the records that concern an endpoint because of its address.
+func (d *Drains) recordsAtAddress(e Subject) []*drainRecord {
+	return slicesx.Filter(d.byAddress[e.Address], func(r *drainRecord) bool {
+		return d.appliesInUpstream(r, e.Upstream) && !d.isOtherEndpoint(r, e)
+	})
 }
 
-// withDeletions appends the deleted and expired records that have the key of one of the given records. A deletion has no value that could say more than
-// its key, so it concerns whatever a drain with that key does.
+// withDeletions appends the deleted and expired records that have the key of one of the given records. A deletion (tombstone) stores no
+// name, node or pod, so it applies to the same endpoints as the drain with its key.
 func (d *Drains) withDeletions(found []*drainRecord) []*drainRecord {
 	for _, r := range found {
 		for _, other := range d.byAddress[r.place.Address] {
-			isDeletion := other.Key == r.Key && !other.live
+			isDeletion := other.Key == r.Key && !other.active
 			if isDeletion && !slices.Contains(found, other) {
 				found = append(found, other)
 			}
@@ -86,72 +97,77 @@ func (d *Drains) withDeletions(found []*drainRecord) []*drainRecord {
 	return found
 }
 
-// namesUpstream reports whether a record has the current or a former name of an upstream.
-func (d *Drains) namesUpstream(r *drainRecord, upstream string) bool {
+// matchesUpstream reports whether a record has the current or a former name of an upstream.
+func (d *Drains) matchesUpstream(r *drainRecord, upstream string) bool {
 	renamedOnCommandingEdge := slices.Contains(r.Former, upstream)
 	if r.place.Upstream == upstream || renamedOnCommandingEdge {
 		return true
 	}
-	former, configured := d.former[upstream]
+	former, configured := d.formerNames[upstream]
 	if !configured {
-		return d.namesRemoved(r, upstream)
+		return d.matchesRemovedUpstream(r, upstream)
 	}
 	return slices.Contains(former, r.place.Upstream)
 }
 
-// namesRemoved is namesUpstream for an upstream that is not in the configuration any more. If it was renamed, its connections belong to the new name, so
-// that a rename changes nobody's drain. Otherwise they can belong to any upstream, and every record names it unless its command has skipped it.
-func (d *Drains) namesRemoved(r *drainRecord, upstream string) bool {
-	successors := d.renamed[upstream]
+// matchesRemovedUpstream is matchesUpstream for an upstream that has left the configuration but still has connections. A renamed upstream
+// is matched under its new name, so that a rename changes no drain. A deleted upstream's connections are covered by a drain in any
+// upstream, unless the command has skipped the deleted one.
+func (d *Drains) matchesRemovedUpstream(r *drainRecord, upstream string) bool {
+	successors := d.successors[upstream]
 	if len(successors) == 0 {
 		return !slices.Contains(r.SkippedUpstreams, upstream)
 	}
-	return slices.ContainsFunc(successors, func(name string) bool { return d.namesUpstream(r, name) })
+	return slices.ContainsFunc(successors, func(name string) bool { return d.matchesUpstream(r, name) })
 }
 
-// reaches reports whether a record concerns its address in an upstream. Besides the upstream that it names, a drain passes to every upstream that may be
-// the successor of that one. It never passes to an upstream that the command could have named, and did not.
-func (d *Drains) reaches(r *drainRecord, upstream string) bool {
-	if d.namesUpstream(r, upstream) {
+// appliesInUpstream reports whether r applies to its address in the given upstream. Not every rename is detected: an operator may add
+// "brokers" beside "emqx", and remove "emqx" in a later reload. So a drain also passes to an upstream that was added after it, and to any
+// upstream once a reload has taken the address from its own. It never passes to a skipped upstream.
+func (d *Drains) appliesInUpstream(r *drainRecord, upstream string) bool {
+	if d.matchesUpstream(r, upstream) {
 		return true
 	}
-	if successors := d.renamed[upstream]; len(successors) > 0 {
-		return slices.ContainsFunc(successors, func(name string) bool { return d.reaches(r, name) })
+	if successors := d.successors[upstream]; len(successors) > 0 {
+		return slices.ContainsFunc(successors, func(name string) bool { return d.appliesInUpstream(r, name) })
 	}
-	if !r.live {
+	if !r.active {
 		return false
 	}
-	skippedByCommand := slices.ContainsFunc(d.former.all(upstream), func(name string) bool { return slices.Contains(r.SkippedUpstreams, name) })
+	skippedByCommand := slices.ContainsFunc(d.formerNames.withFormer(upstream), func(name string) bool {
+		return slices.Contains(r.SkippedUpstreams, name)
+	})
 	if skippedByCommand {
 		return false
 	}
-	addedAfterDrain := r.Stamp <= d.added[upstream]
+	addedAfterDrain := r.Stamp <= d.addedAt[upstream]
 	return addedAfterDrain || d.hasLeftUpstream(r)
 }
 
-// hasLeftUpstream reports whether the configuration has changed since a drain, and the drain's own upstream no longer has the address. It is false for the
-// drains of released versions, because those do not say which upstreams the command has skipped.
+// hasLeftUpstream reports whether the configuration has changed since a drain, and the drain's own upstream no longer has the address. It
+// is false for the drains of older versions, which do not say which upstreams the command has skipped.
 func (d *Drains) hasLeftUpstream(r *drainRecord) bool {
-	fromReleasedVersion := r.SkippedUpstreams == nil
-	if fromReleasedVersion {
+	fromOlderVersion := r.SkippedUpstreams == nil
+	if fromOlderVersion {
 		return false
 	}
-	reconfiguredSince := r.Stamp < d.changed
-	own, listed := d.listed[r.place]
-	stillThere := listed && own.exists()
+	reconfiguredSince := r.Stamp < d.reconfiguredAt
+	own, listed := d.knownEndpoints[r.place]
+	stillThere := listed && own.inPoolOrUnready()
 	return reconfiguredSince && !stillThere
 }
 
-// isOtherEndpoint reports whether an endpoint has only taken the address or the name of the one that was drained. That is so if it is another pod or on
-// another machine, if the drained endpoint has moved away, or if the source that named the drained endpoint gives this one another name.
+// isOtherEndpoint reports whether an endpoint has only taken the address or the name of the one that was drained. That is so if it is
+// another pod or on another machine, if the drained endpoint has moved away, or if the source that named the drained endpoint gives this
+// one another name.
 func (d *Drains) isOtherEndpoint(r *drainRecord, e Subject) bool {
-	current := d.listed[e.Place]
+	current := d.knownEndpoints[e.Place]
 	if r.isForOtherPod(current.Pod) || d.isForOtherMachine(r, e) {
 		return true
 	}
 	drained := r.subject().label()
-	hostHasMoved := r.moved && r.DrainedWithHost != ""
-	endpointHasMoved := r.moved && drained != e.label()
+	hostHasMoved := r.addressChanged && r.DrainedWithHost != ""
+	endpointHasMoved := r.addressChanged && drained != e.label()
 	if hostHasMoved || endpointHasMoved {
 		return true
 	}
@@ -161,14 +177,16 @@ func (d *Drains) isOtherEndpoint(r *drainRecord, e Subject) bool {
 	return namedByDiscovery && sameSource && drained.contradicts(e.label())
 }
 
-// isForOtherMachine reports whether a drain was given for a node at a loopback address of another host, and the endpoint is another node.
-// Neither suffices alone, because a node may be renamed, and a host may get other addresses.
+// isForOtherMachine reports whether a drain of a loopback address is meant for another machine's node. Both the node name and the machine
+// must differ, because a node may be renamed, and a machine may get other addresses.
 func (d *Drains) isForOtherMachine(r *drainRecord, e Subject) bool {
 	isOtherNode := e.Node != "" && r.Node != "" && e.Node != r.Node
-	return isOtherNode && r.Machine != 0 && r.Machine != d.sockets().Machine()
+	drainedAtLoopback := r.Machine != 0 // Only such drains record their machine.
+	return isOtherNode && drainedAtLoopback && r.Machine != d.sockets().Machine()
 }
 
-// isForOtherPod reports whether a drain was given for pods, and the pod with this UID is not one of them. It is false for an endpoint that is not a pod.
+// isForOtherPod reports whether a drain was given for pods, and the pod with this UID is not one of them. It is false for an endpoint that
+// is not a pod.
 func (r *drainRecord) isForOtherPod(uid string) bool {
 	if uid == "" {
 		return false
@@ -178,21 +196,24 @@ func (r *drainRecord) isForOtherPod(uid string) bool {
 	return endpointWasOtherPod || groupHadOtherPods
 }
 
-// locate notes whether the endpoint of a drain has left its address. An endpoint that was drained with a host has moved if that host is now at other
-// addresses only. An endpoint with a unique label is away if the label is not at the address, and has moved if the label is at another one.
-func (d *Drains) locate(r *drainRecord) {
+// detectMove lets a drain follow its endpoint to a new address:
+//   - If the endpoint's label was unique in its upstream, and has left the drained address, r is added to d.byLabel. The drain then
+//     applies wherever the label appears.
+//   - If the label, or the host with which the endpoint was drained, is now only at other addresses, r.addressChanged is set. The drain
+//     then spares a different endpoint at the old address.
+func (d *Drains) detectMove(r *drainRecord) {
 	if r.DrainedWithHost != "" {
-		hosts := d.hostsOf(r.DrainedWithHost)
-		r.moved = len(hosts) > 0 && !slices.Contains(hosts, hostOf(r.place.Address))
+		addresses := d.hostAddressesOf(r.DrainedWithHost)
+		r.addressChanged = len(addresses) > 0 && !slices.Contains(addresses, hostOf(r.place.Address))
 	}
 	if !r.Unique {
 		return
 	}
 	drained := r.subject().label()
 	foundElsewhere := false
-	for p, e := range d.listed {
-		hasLabel := e.label() == drained && e.exists()
-		if !hasLabel || !d.namesUpstream(r, p.Upstream) {
+	for p, e := range d.knownEndpoints {
+		hasLabel := e.label() == drained && e.inPoolOrUnready()
+		if !hasLabel || !d.matchesUpstream(r, p.Upstream) {
 			continue
 		}
 		if p.Address == r.place.Address {
@@ -200,13 +221,13 @@ func (d *Drains) locate(r *drainRecord) {
 		}
 		foundElsewhere = true
 	}
-	r.moved = foundElsewhere
-	d.away[drained] = append(d.away[drained], r)
+	r.addressChanged = foundElsewhere
+	d.byLabel[drained] = append(d.byLabel[drained], r)
 }
 
-// hostsOf returns the hosts of the endpoints with this name or node.
-func (d *Drains) hostsOf(name string) (hosts []string) {
-	for p, e := range d.listed {
+// hostAddressesOf returns the addresses, without ports, of the endpoints with this name or node.
+func (d *Drains) hostAddressesOf(name string) (hosts []string) {
+	for p, e := range d.knownEndpoints {
 		if e.Name == name || e.Node == name {
 			hosts = append(hosts, hostOf(p.Address))
 		}
@@ -215,27 +236,27 @@ func (d *Drains) hostsOf(name string) (hosts []string) {
 	return slices.Compact(hosts)
 }
 
-// members returns a function that reports whether an endpoint belongs to the node or the host of a target. A host has the endpoints that its name
-// identifies, and the unnamed endpoints at its addresses.
-func (d *Drains) members(t Target) func(Subject) bool {
+// memberMatcher matches the endpoints of a target's node or host. t.Host is an address or a name such as node1. A host has the endpoints
+// that t.Host identifies, and the unnamed endpoints at its addresses.
+func (d *Drains) memberMatcher(t Target) func(Subject) bool {
 	if t.Node != "" {
 		return func(e Subject) bool { return e.Node == t.Node }
 	}
-	identified := d.identifiedBy(t.Host)
-	// The command has judged the addresses by what its edge knew then. What this edge knows now can only rule some of them out.
-	current := d.hostsOf(t.Host)
+	identified := d.hostNameMatcher(t.Host)
+	// t.Addresses are from the time of the command. Drop those that the host has left or now has in common with another node, and add none.
+	current := d.hostAddressesOf(t.Host)
 	addresses := slices.DeleteFunc(strings.Fields(t.Addresses), func(address string) bool {
 		hostHasMoved := len(current) > 0 && !slices.Contains(current, address)
 		return hostHasMoved || d.hasOtherNamedEndpoint(address, identified)
 	})
-	return func(e Subject) bool { return identified(e) || unnamedOn(e, addresses) }
+	return func(e Subject) bool { return identified(e) || isUnnamedAt(e, addresses) }
 }
 
-// identifiedBy returns a function that reports whether an endpoint has a host as its name, as its node or in its address, or is on the same node as an
-// endpoint with that name.
-func (d *Drains) identifiedBy(host string) func(Subject) bool {
+// hostNameMatcher matches an endpoint that has host as its name, as its node or in its address, or that is on the same node as an endpoint
+// with that name.
+func (d *Drains) hostNameMatcher(host string) func(Subject) bool {
 	nodes := []string{host}
-	for _, e := range d.listed {
+	for _, e := range d.knownEndpoints {
 		if e.Name == host && e.Node != "" {
 			nodes = append(nodes, e.Node)
 		}
@@ -243,12 +264,12 @@ func (d *Drains) identifiedBy(host string) func(Subject) bool {
 	return func(e Subject) bool { return onHost(e, host) || slices.Contains(nodes, e.Node) }
 }
 
-// hasOtherNamedEndpoint reports whether a host has an endpoint with a name or a node that own does not select. The unnamed endpoints there may then
-// belong to that other node.
-func (d *Drains) hasOtherNamedEndpoint(host string, own func(Subject) bool) bool {
-	for p, e := range d.listed {
+// hasOtherNamedEndpoint reports whether a host has a labelled endpoint that is not a member of the group. The unnamed endpoints there may
+// then belong to that other node.
+func (d *Drains) hasOtherNamedEndpoint(host string, isMember func(Subject) bool) bool {
+	for p, e := range d.knownEndpoints {
 		namedOnHost := !e.label().isEmpty() && balancer.IsOnHost(p.Address, host)
-		if namedOnHost && !own(Subject{p, e.Name, e.Node}) {
+		if namedOnHost && !isMember(Subject{p, e.Name, e.Node}) {
 			return true
 		}
 	}
@@ -258,39 +279,40 @@ func (d *Drains) hasOtherNamedEndpoint(host string, own func(Subject) bool) bool
 // onHost reports whether an endpoint has this host in its address, or as its name.
 func onHost(e Subject, host string) bool { return e.Name == host || balancer.IsOnHost(e.Address, host) }
 
-// unnamedOn reports whether an endpoint has neither a name nor a node, and has one of these hosts in its address.
-func unnamedOn(e Subject, hosts []string) bool {
+// isUnnamedAt reports whether an endpoint has neither a name nor a node, and has one of these hosts in its address.
+func isUnnamedAt(e Subject, hosts []string) bool {
 	return e.label().isEmpty() && slices.ContainsFunc(hosts, func(host string) bool { return balancer.IsOnHost(e.Address, host) })
 }
 
-// Means returns a function that reports whether a target from [State.Find] includes an endpoint.
+// Means returns a matcher for the endpoints of a target from [State.Find].
 func (d *Drains) Means(t Target) func(Subject) bool {
-	if t.group() != "" {
-		return d.meansGroup(t)
+	if t.groupKey() != "" {
+		return d.groupMatcher(t)
 	}
-	means := d.meansEndpoint(t)
+	matches := d.endpointMatcher(t)
 	return func(e Subject) bool {
-		return means(e) || slices.ContainsFunc(d.replacements(e), func(replacement sourced) bool { return means(replacement.Subject) })
+		return matches(e) || slices.ContainsFunc(d.replacements(e), func(other sourcedEndpoint) bool { return matches(other.Subject) })
 	}
 }
 
-// meansGroup selects the members of a host or a node, their aliases, and the endpoints that are still drained as a part of it.
-func (d *Drains) meansGroup(t Target) func(Subject) bool {
-	isMember := d.membersWithAliases(t)
-	group := t.group()
+// groupMatcher matches the endpoints of a host or a node, their aliases, and the endpoints that are still drained as a part of it.
+func (d *Drains) groupMatcher(t Target) func(Subject) bool {
+	isMember := d.memberOrAliasMatcher(t)
+	group := t.groupKey()
 	isPart := func(r *drainRecord) bool { return r.isPartOf(group) }
-	return func(e Subject) bool { return isMember(e) || slices.ContainsFunc(d.about(e), isPart) }
+	return func(e Subject) bool { return isMember(e) || slices.ContainsFunc(d.recordsFor(e), isPart) }
 }
 
-// meansEndpoint selects the target's address in the target's upstream under any of its names, and in each upstream to which a drain has passed from there.
-func (d *Drains) meansEndpoint(t Target) func(Subject) bool {
-	asRecord := &drainRecord{place: Place{t.Upstream, t.Endpoint}}
+// endpointMatcher matches the target's address in the target's upstream, even after a rename, and in each upstream to which a drain has
+// passed from there.
+func (d *Drains) endpointMatcher(t Target) func(Subject) bool {
+	asRecord := recordAt(Place{Upstream: t.Upstream, Address: t.Endpoint})
 	ofTargetUpstream := func(r *drainRecord) bool { return r.place.Upstream == t.Upstream }
 	return func(e Subject) bool {
 		tookAddress := t.GoneName != "" && e.Name != t.GoneName
 		if e.Address != t.Endpoint || tookAddress {
 			return false
 		}
-		return d.namesUpstream(asRecord, e.Upstream) || slices.ContainsFunc(d.about(e), ofTargetUpstream)
+		return d.matchesUpstream(asRecord, e.Upstream) || slices.ContainsFunc(d.recordsFor(e), ofTargetUpstream)
 	}
 }

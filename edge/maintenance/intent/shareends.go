@@ -8,35 +8,41 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// KindAbandonedShare is the kind of the mark, a shared record which says that no running edge uses a share any more. The mark keeps edges that join
-// later from adopting the share. Deleting the share itself would also end it on edges that are stopped or cut off.
+// This file decides when a manual share ends. Such a share, set with `mqedge route`, overrides a route's percentage in the configuration
+// file. An edge's file "matches" the share while it has the percentage that the command has overridden. The share ends on an edge whose
+// file stops matching, but edges get their new files at different times.
+
+// KindAbandonedShare is the kind of the mark, a shared record which says that no running edge uses a share any more. The mark keeps edges
+// that join later from adopting the share. Deleting the share itself would also end it on edges that are stopped or cut off.
 //
-// An edge on which the share has ended writes the mark, and an edge that still uses the share objects by deleting the mark. An objection counts only
-// while the edge that made it runs. For example, when containers are replaced one by one, the last old edge objects and then stops, and the new edges
-// write the mark again. The old edge has nothing to do for that, so it may also crash, or run a released version.
+// An edge on which the share has ended writes the mark, and an edge that still uses the share objects by deleting the mark. An objection
+// counts only while the edge that made it runs. For example, when containers are replaced one by one, the last edge with the old file
+// objects and then stops, and the new edges write the mark again. That needs no action from the stopping edge, so it also works after a
+// crash or with an older version.
 //
 // Gossip sends records in the order of their kinds, so a new member gets the mark before the share.
 const KindAbandonedShare = "abandoned_share"
 
-// objectionTime is how long the other edges may need to object to a mark. Released versions do so only in their next idle step.
+// objectionTime is how long the other edges may need to object to a mark. Older versions look for marks only periodically.
 const objectionTime = 10 * time.Second
 
-// unusedShare is the value of the records of kindEndedShare and KindAbandonedShare. They have the key of the share.
-type unusedShare struct {
+// shareStatus is the value of a mark, and of the local kindShareStatus record, which says that a share has ended or is pending on this
+// edge. Both have the key of the share.
+type shareStatus struct {
 	Stamp uint64 `json:"stamp"`
-	// Pending means that this edge has not used the share, but may still take it up. Either its file differs and is older than the command, so that the
-	// next file may match, or another edge may still object to the mark.
+	// Pending means that this edge has not used the share, but may still adopt it. Either its file does not match but is older than the
+	// command, so that the next file may match, or another edge may still object to the mark.
 	Pending bool `json:"pending,omitempty"`
 }
 
 // shareSituation is what an edge knows about a share that was set manually for all edges.
 type shareSituation struct {
-	fileMatches bool // The edge's file has the route, with the same share as the file on which the command was based.
-	justLoaded  bool // The edge has just loaded that file.
+	fileMatches bool
+	justLoaded  bool // The edge has just loaded its file.
 	hasListener bool // The file has the share's listener. An agent, for example, has not, and so knows nothing about the share's future.
 
 	ended   bool // The share has ended on this edge for good.
-	pending bool // The edge has not used the share yet, but may still take it up.
+	pending bool // The edge has not used the share yet, but may still adopt it.
 
 	abandoned          bool // A mark says that no edge uses the share any more.
 	markIsNew          bool // The mark is younger than objectionTime. It matters only if abandoned is set.
@@ -52,14 +58,14 @@ const (
 	shareUnchanged  shareAction = iota
 	shareEndHere                // The share ends on this edge, where it was never in force.
 	shareAbandon                // The share ends on this edge, which has used it, and the edge writes the mark.
-	shareAwait                  // The share becomes pending.
-	shareTakeUp                 // The pending share comes into force.
+	shareDefer                  // The share becomes pending.
+	shareAdopt                  // The pending share comes into force.
 	shareDeleteMark             // The edge still uses the share, so it deletes the mark of another edge.
-	shareMark                   // The share has ended on this edge, and no running edge has objected, so the edge writes the mark.
+	shareWriteMark              // The share has ended on this edge, and no running edge has objected, so the edge writes the mark.
 )
 
-// action decides what the edge does about the share. The edge uses the share while its file matches, but it never starts to use a share that the other
-// edges have abandoned, and it never returns to a share that has ended.
+// action decides what the edge does about the share. The edge uses the share while its file matches, but it never starts to use a share
+// that the other edges have abandoned, and it never returns to a share that has ended.
 func (s shareSituation) action() shareAction {
 	neverUsedHere := s.pending || s.joinedAfterMark
 	switch {
@@ -70,7 +76,7 @@ func (s shareSituation) action() shareAction {
 	case !s.fileMatches:
 		return s.actionForDifferentFile()
 	case s.pending:
-		return shareTakeUp
+		return shareAdopt
 	case s.abandoned:
 		return shareDeleteMark
 	}
@@ -81,26 +87,26 @@ func (s shareSituation) action() shareAction {
 func (s shareSituation) actionAfterEnd() shareAction {
 	markIsMissing := !s.abandoned && !s.objected
 	if s.hasListener && markIsMissing {
-		return shareMark
+		return shareWriteMark
 	}
 	return shareUnchanged
 }
 
-// actionForAbandoned decides about a share that has a mark, and that this edge has never used. An edge that joins just after the mark was written must
-// not drop the share for good, because an edge that still uses the share may be about to object.
+// actionForAbandoned decides about a share that has a mark, and that this edge has never used. An edge that joins just after the mark was
+// written must not drop the share for good, because an edge that still uses the share may be about to object.
 func (s shareSituation) actionForAbandoned() shareAction {
-	mayTakeUp := s.fileMatches && s.markIsNew
+	mayAdopt := s.fileMatches && s.markIsNew
 	switch {
-	case !mayTakeUp:
+	case !mayAdopt:
 		return shareEndHere
 	case s.pending:
 		return shareUnchanged
 	}
-	return shareAwait
+	return shareDefer
 }
 
-// actionForDifferentFile decides about a share that does not match the edge's file. A file that is newer than the command ends the share on this edge.
-// With an older file the edge waits for the next one, because the operator may be about to give it the file of the other edges.
+// actionForDifferentFile decides about a share that does not match the edge's file. A file that is newer than the command ends the share on
+// this edge. With an older file the edge waits for the next one, because the operator may be about to give it the file of the other edges.
 func (s shareSituation) actionForDifferentFile() shareAction {
 	switch {
 	case s.justLoaded && s.pending: // The file that the edge has waited for differs too.
@@ -112,14 +118,14 @@ func (s shareSituation) actionForDifferentFile() shareAction {
 	case s.pending:
 		return shareUnchanged
 	}
-	return shareAwait
+	return shareDefer
 }
 
-// endShares ends each share on this edge whose route is not in the file, or has another share there. justLoaded says that the file has just been loaded.
-func (b *Book) endShares(upstreams names, justLoaded bool) (err error) {
+// endOutdatedShares ends the manual shares that this edge's file no longer matches. justLoaded says that the file has just been loaded.
+func (b *Book) endOutdatedShares(upstreams formerNames, justLoaded bool) (err error) {
 	sizesInFile := make(map[string]int) // By the key of a share's record.
-	b.eachRoute(upstreams, func(_ Route, size int, about []records.Record) {
-		for _, r := range about {
+	b.eachRoute(upstreams, func(_ Route, size int, ofRoute []records.Record) {
+		for _, r := range ofRoute {
 			sizesInFile[r.Key] = size
 		}
 	})
@@ -131,19 +137,19 @@ func (b *Book) endShares(upstreams names, justLoaded bool) (err error) {
 		fileMatches := hasRoute && size == decode[shareValue](share).File
 		switch {
 		case !share.Local:
-			err = errors.Join(err, b.followSharedShare(share, fileMatches, justLoaded))
+			err = errors.Join(err, b.followGossipedShare(share, fileMatches, justLoaded))
 		case !fileMatches:
-			_, failed := b.Store.Write(deletion(KindShare, share.Key, true, b.Now.Add(shareTTL)), b.Now)
+			_, failed := b.Store.Write(deletion(KindShare, share.Key, localRecord, b.Now.Add(shareTTL)), b.Now)
 			err = errors.Join(err, failed)
 		}
 	}
 	return err
 }
 
-// droppedShares returns [State].DroppedShares.
-func (b *Book) droppedShares(upstreams names) (dropped []Route) {
-	b.eachRoute(upstreams, func(route Route, inFile int, about []records.Record) {
-		share, found := b.decidingShare(about, inFile)
+// droppedShares returns the routes whose manual share has ended on this edge, although the file matches it, as after a rollback.
+func (b *Book) droppedShares(upstreams formerNames) (dropped []Route) {
+	b.eachRoute(upstreams, func(route Route, inFile int, ofRoute []records.Record) {
+		share, found := b.winningShare(ofRoute, inFile)
 		if !found || !share.Applies(b.Now) || decode[shareValue](share).File != inFile {
 			return
 		}
@@ -154,37 +160,38 @@ func (b *Book) droppedShares(upstreams names) (dropped []Route) {
 	return dropped
 }
 
-// followSharedShare notes whether this edge uses a shared share. It never changes the share's own record, which other edges may still need.
-func (b *Book) followSharedShare(share records.Record, fileMatches, justLoaded bool) error {
+// followGossipedShare records whether this edge uses a share that was set for all edges. It never changes the share's own record, which
+// other edges may still need.
+func (b *Book) followGossipedShare(share records.Record, fileMatches, justLoaded bool) error {
 	switch b.situationOf(share, fileMatches, justLoaded).action() {
 	case shareEndHere:
-		return b.noteShareEnded(share)
+		return b.recordShareEnded(share)
 	case shareAbandon:
-		return errors.Join(b.markAbandoned(share), b.noteShareEnded(share))
-	case shareMark:
+		return errors.Join(b.markAbandoned(share), b.recordShareEnded(share))
+	case shareWriteMark:
 		return b.markAbandoned(share)
-	case shareAwait:
-		return b.writeNote(kindEndedShare, share.Key, unusedShare{Stamp: share.Stamp, Pending: true})
-	case shareTakeUp:
-		return b.dropNote(kindEndedShare, share.Key)
+	case shareDefer:
+		return b.writeLocal(kindShareStatus, share.Key, shareStatus{Stamp: share.Stamp, Pending: true})
+	case shareAdopt:
+		return b.deleteLocal(kindShareStatus, share.Key)
 	case shareDeleteMark:
-		_, err := b.Store.Write(deletion(KindAbandonedShare, share.Key, false, b.Now), b.Now)
+		_, err := b.Store.Write(deletion(KindAbandonedShare, share.Key, sharedRecord, b.Now), b.Now)
 		return err
 	}
 	return nil
 }
 
-// situationOf reads what the store says about a shared share. A mark with another stamp is about another command, and does not count.
+// situationOf reads what the store says about a gossiped share. A mark with another stamp is about another command, and does not count.
 func (b *Book) situationOf(share records.Record, fileMatches, justLoaded bool) shareSituation {
 	ended, pending := b.endedOrPending(share)
-	mark, _ := b.Store.Get(KindAbandonedShare, share.Key, false, b.Now)
+	mark, _ := b.Store.Get(KindAbandonedShare, share.Key, sharedRecord, b.Now)
 	return shareSituation{
 		fileMatches:        fileMatches,
 		justLoaded:         justLoaded,
 		hasListener:        b.hasListenerOf(share),
 		ended:              ended,
 		pending:            pending,
-		abandoned:          mark.Applies(b.Now) && decode[unusedShare](mark).Stamp == share.Stamp,
+		abandoned:          mark.Applies(b.Now) && decode[shareStatus](mark).Stamp == share.Stamp,
 		markIsNew:          b.Now.Sub(mark.Written()) < objectionTime,
 		objected:           mark.Deleted && mark.Stamp > share.Stamp && b.IsRunning(mark.Owner),
 		joinedAfterMark:    b.joinedAfter(mark.Stamp, share),
@@ -192,9 +199,9 @@ func (b *Book) situationOf(share records.Record, fileMatches, justLoaded bool) s
 	}
 }
 
-// endedOrPending reads this edge's note about a share. A note with another stamp is about another command, and does not count.
+// endedOrPending reads this edge's local record about a share. A record with another stamp is about another command, and does not count.
 func (b *Book) endedOrPending(share records.Record) (ended, pending bool) {
-	unused, _ := note[unusedShare](b, kindEndedShare, share.Key)
+	unused, _ := readLocal[shareStatus](b, kindShareStatus, share.Key)
 	if unused.Stamp != share.Stamp {
 		return false, false
 	}
@@ -204,27 +211,28 @@ func (b *Book) endedOrPending(share records.Record) (ended, pending bool) {
 // hasListenerOf reports whether the file has the listener of a share, under its current or a former name.
 func (b *Book) hasListenerOf(share records.Record) bool {
 	route, _ := parseRoute(share.Key)
-	listeners := b.names(kindListener)
-	return slices.ContainsFunc(b.View.Listeners, func(l Listener) bool { return listeners.continues(l.Name, route.Listener) })
+	listeners := b.formerNames(kindListener)
+	return slices.ContainsFunc(b.View.Listeners, func(l Listener) bool { return listeners.isOrWasNamed(l.Name, route.Listener) })
 }
 
-// joinedAfter reports whether this edge began to share commands after a stamp. An edge that has brought a local copy of the share along, for example
-// through an upgrade, has used the share before, and does not count as new.
+// joinedAfter reports whether this edge began to gossip commands after a stamp. An edge that has brought a local copy of the share along,
+// for example through an upgrade, has used the share before, and does not count as new.
 func (b *Book) joinedAfter(stamp uint64, share records.Record) bool {
-	sharing, _ := b.Store.Get(kindSharing, "drains", true, b.Now)
-	local, _ := b.Store.Get(KindShare, share.Key, true, b.Now)
+	joined, _ := b.Store.Get(kindCommandSharing, sharingKey, localRecord, b.Now)
+	local, _ := b.Store.Get(KindShare, share.Key, localRecord, b.Now)
 	broughtCopy := local.Stamp == share.Stamp
-	return sharing.Stamp > stamp && !broughtCopy
+	return joined.Stamp > stamp && !broughtCopy
 }
 
-func (b *Book) noteShareEnded(share records.Record) error {
-	return b.writeNote(kindEndedShare, share.Key, unusedShare{Stamp: share.Stamp})
+func (b *Book) recordShareEnded(share records.Record) error {
+	return b.writeLocal(kindShareStatus, share.Key, shareStatus{Stamp: share.Stamp})
 }
 
-// markAbandoned tells the other edges that this one has stopped using a share. The mark outlasts the share's record if no edge prolongs that any more.
+// markAbandoned tells the other edges that this one has stopped using a share. The mark must outlast the share's record, or new edges
+// would adopt the share; see also [Book.prolongShares].
 func (b *Book) markAbandoned(share records.Record) error {
 	until := b.Now.Add(shareTTL + shareEndMargin)
-	mark := records.Record{Kind: KindAbandonedShare, Key: share.Key, Value: encode(unusedShare{Stamp: share.Stamp}), Until: until}
+	mark := records.Record{Kind: KindAbandonedShare, Key: share.Key, Value: encode(shareStatus{Stamp: share.Stamp}), Until: until}
 	_, err := b.Store.Write(mark, b.Now)
 	return err
 }

@@ -56,8 +56,8 @@ func TestAShareFromAReleasedEdgeSurvivesAnOutage(t *testing.T) {
 func TestAnAbsentEdgeDoesNotBringBackAShareThatWasReset(t *testing.T) {
 	for name, reset := range map[string]func(*edge){
 		"by this version": func(e *edge) { e.setShare(0, false) },
-		"by a released version": func(e *edge) {
-			_, err := e.command(deletion(KindShare, "front new", false, e.Now.Add(day)))
+		"by an older version": func(e *edge) {
+			_, err := e.writeCommand(deletion(KindShare, "front new", false, e.Now.Add(day)))
 			e.must(err)
 		},
 	} {
@@ -105,7 +105,7 @@ func TestAShareThatHasEndedOnAnEdgeStaysEndedAfterAnOutage(t *testing.T) {
 	one.load(nil)
 	two.learn(one)
 	two.wantShare(20_000)
-	two.runFor(10 * day) // This prolongs the share beyond the first edge's note that it has ended.
+	two.runFor(10 * day) // This prolongs the share beyond the first edge's record that it has ended.
 	one.learn(two)
 	one.Prolong()
 	one.restartAfter(20 * day)

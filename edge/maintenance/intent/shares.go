@@ -13,8 +13,8 @@ import (
 const (
 	// AllClients is the share of all clients, in thousandths of a percent.
 	AllClients = 100_000
-	// shareTTL is how long a share lasts unless an edge that uses it prolongs it. At least half of it is left when that edge stops.
-	shareTTL = noteTTL
+	// shareTTL is how long a manual share lasts. An edge that uses the share prolongs it whenever less than half of this time is left.
+	shareTTL = localStateTTL
 	// shareEndMargin is how long a record which says that a share has ended outlasts the share's own record.
 	shareEndMargin = time.Hour
 )
@@ -38,17 +38,18 @@ func parseRoute(key string) (Route, bool) {
 	return Route{listener, upstream}, wellFormed && complete
 }
 
-// Share is a share that was set manually. It replaces the one in the file until the file has another, or lacks the route.
+// Share is a manually set percentage of clients for a route. It overrides the percentage in the configuration file, until the file changes
+// that percentage or drops the route.
 type Share struct {
 	Size   int    // Thousandths of a percent.
 	InFile int    // What the file said when it was set.
-	By     string // As the status shows it.
+	By     string // Where it was set, such as "by hand on edge1".
 	Since  time.Time
 
 	record records.Record
 }
 
-// IsLocal reports whether the share was set for this edge alone.
+// IsLocal reports whether the share is pinned: set for this edge alone. A local record may also be a mere copy of a gossiped one.
 func (s Share) IsLocal() bool { return decode[pin](s.record).Pinned }
 
 // shareValue is the value of a [KindShare] record, whose key is a [Route].
@@ -59,14 +60,15 @@ type shareValue struct {
 	pin
 }
 
-// SetShare sets the share of a route manually. Setting the share that the file has ends the one that was set before.
+// SetShare sets the share of a route manually. If size equals inFile, the percentage in the file, it ends the manual share instead.
 func (b *Book) SetShare(route Route, size, inFile int, local bool) error {
 	if !isValidShare(size) {
 		return errors.New("a share must be from 0% to 100%")
 	}
 	local = b.isLocal(local)
-	// With --local on an edge that shares commands, even the share of the file needs a record, because it has to override that of the other edges.
-	overridesOtherEdges := local && b.View.Shared
+	// With --local, even the file's percentage needs a record, to override a manual share that other edges gossip.
+	gossipsCommands := b.View.Shared
+	overridesOtherEdges := local && gossipsCommands
 	returnsToFile := size == inFile && !overridesOtherEdges
 	value := shareValue{Share: &size, File: inFile, Since: b.Now.Unix(), pin: pin{local}}
 	for _, key := range b.shareKeys(route) {
@@ -74,7 +76,7 @@ func (b *Book) SetShare(route Route, size, inFile int, local bool) error {
 		if returnsToFile {
 			r = deletion(KindShare, key, local, b.Now.Add(shareTTL))
 		}
-		if _, err := b.command(r); err != nil {
+		if _, err := b.writeCommand(r); err != nil {
 			return withRemedy(err, "route", local)
 		}
 	}
@@ -83,10 +85,11 @@ func (b *Book) SetShare(route Route, size, inFile int, local bool) error {
 
 func isValidShare(size int) bool { return size >= 0 && size <= AllClients }
 
-// shareKeys returns the key of a route, followed by the keys of the shares that are set under its former names. Other edges may still use those names.
+// shareKeys returns the key of a route, followed by the keys of the shares that are set under its former names. Other edges may still use
+// those names.
 func (b *Book) shareKeys(route Route) []string {
 	keys := []string{route.Key()}
-	for _, r := range recordsOfRoute(b.list(KindShare), route, b.names(kindListener), b.names(kindUpstream)) {
+	for _, r := range recordsOfRoute(b.list(KindShare), route, b.formerNames(kindListener), b.formerNames(kindUpstream)) {
 		if r.Applies(b.Now) && !slices.Contains(keys, r.Key) {
 			keys = append(keys, r.Key)
 		}
@@ -95,10 +98,10 @@ func (b *Book) shareKeys(route Route) []string {
 }
 
 // shares returns the manually set shares that are in force.
-func (b *Book) shares(upstreams names) map[Route]Share {
+func (b *Book) shares(upstreams formerNames) map[Route]Share {
 	var inForce map[Route]Share
-	b.eachRoute(upstreams, func(route Route, inFile int, about []records.Record) {
-		r, found := b.decidingShare(about, inFile)
+	b.eachRoute(upstreams, func(route Route, inFile int, ofRoute []records.Record) {
+		r, found := b.winningShare(ofRoute, inFile)
 		if !found || !b.isShareInForce(r, inFile) {
 			return
 		}
@@ -106,27 +109,28 @@ func (b *Book) shares(upstreams names) map[Route]Share {
 			inForce = make(map[Route]Share)
 		}
 		v := decode[shareValue](r)
-		inForce[route] = Share{Size: *v.Share, InFile: v.File, By: "by hand" + b.origin(r, v.Pinned), Since: time.Unix(v.Since, 0), record: r}
+		inForce[route] = Share{Size: *v.Share, InFile: v.File, By: "by hand" + b.originText(r, v.Pinned), Since: time.Unix(v.Since, 0), record: r}
 	})
 	return inForce
 }
 
-// decidingShare returns the record that outranks the others of a route. It may be a deletion, or a shared share that has ended on this edge. A local
-// share that has ended is skipped, so that the shared one applies again.
-func (b *Book) decidingShare(about []records.Record, inFile int) (deciding records.Record, found bool) {
-	for _, r := range about {
+// winningShare returns the record that outranks the others of a route. It may be a deletion, or a gossiped share that has ended on this
+// edge. A local share that has ended is skipped, so that the gossiped one applies again.
+func (b *Book) winningShare(ofRoute []records.Record, inFile int) (winner records.Record, found bool) {
+	for _, r := range ofRoute {
 		if r.Local && !b.isShareInForce(r, inFile) {
 			continue
 		}
-		if !found || b.outranks(r, deciding) {
-			deciding = r
+		if !found || b.outranks(r, winner) {
+			winner = r
 			found = true
 		}
 	}
-	return deciding, found
+	return winner, found
 }
 
-// outranks reports whether the record of a share decides instead of another. A pinned record wins over one that is not pinned. Otherwise the later one wins.
+// outranks reports whether r wins over other. A pinned record, which was set for this edge alone, wins over an unpinned one, such as a
+// local copy of a gossiped share. Otherwise the later record wins.
 func (b *Book) outranks(r, other records.Record) bool {
 	pinned := isPinned(r, b.Now)
 	if pinned != isPinned(other, b.Now) {
@@ -147,17 +151,17 @@ func (b *Book) isShareInForce(r records.Record, inFile int) bool {
 	if v.File != inFile {
 		return false
 	}
-	ended, pending := b.endedOrPending(r)
-	return !ended && !pending
+	endedHere, notYetAdoptedHere := b.endedOrPending(r)
+	return !endedHere && !notYetAdoptedHere
 }
 
-// eachRoute calls f for each route whose share can be set, with the records about it. It calls f for none if no route has records.
-func (b *Book) eachRoute(upstreams names, f func(route Route, inFile int, about []records.Record)) {
+// eachRoute calls f for each route whose share can be set, with the records about it. It does nothing if there are no share records.
+func (b *Book) eachRoute(upstreams formerNames, f func(route Route, inFile int, ofRoute []records.Record)) {
 	all := b.list(KindShare)
 	if len(all) == 0 {
 		return
 	}
-	listeners := b.names(kindListener)
+	listeners := b.formerNames(kindListener)
 	for _, l := range b.View.Listeners {
 		for _, r := range l.Routes {
 			if r.Settable {
@@ -169,35 +173,36 @@ func (b *Book) eachRoute(upstreams names, f func(route Route, inFile int, about 
 }
 
 // recordsOfRoute returns the records about a route under its current and former names.
-func recordsOfRoute(all []records.Record, route Route, listeners, upstreams names) (about []records.Record) {
-	listenerNames := listeners.all(route.Listener)
-	upstreamNames := upstreams.all(route.Upstream)
+func recordsOfRoute(all []records.Record, route Route, listeners, upstreams formerNames) (found []records.Record) {
+	listenerNames := listeners.withFormer(route.Listener)
+	upstreamNames := upstreams.withFormer(route.Upstream)
 	for _, r := range all {
 		named, ok := parseRoute(r.Key)
 		if !ok {
 			continue
 		}
 		if slices.Contains(listenerNames, named.Listener) && slices.Contains(upstreamNames, named.Upstream) {
-			about = append(about, r)
+			found = append(found, r)
 		}
 	}
-	return about
+	return found
 }
 
-// prolongShares prolongs the shares that are in force here, and the notes and marks that keep the others from coming into force again.
+// prolongShares prolongs the shares that are in force here, and the records that keep an ended share from returning. A kindShareStatus
+// record does that for this edge, and a gossiped [KindAbandonedShare] record for edges that join later.
 func (b *Book) prolongShares() {
-	for _, s := range b.shares(b.names(kindUpstream)) {
+	for _, s := range b.shares(b.formerNames(kindUpstream)) {
 		b.prolong(s.record, shareTTL)
 	}
-	for _, r := range slices.Concat(b.notes(kindEndedShare), b.list(KindAbandonedShare)) {
-		share, _ := b.Store.Get(KindShare, r.Key, false, b.Now)
+	for _, r := range slices.Concat(b.listLocal(kindShareStatus), b.list(KindAbandonedShare)) {
+		share, _ := b.Store.Get(KindShare, r.Key, sharedRecord, b.Now)
 		if !r.Applies(b.Now) || !share.Applies(b.Now) {
 			continue
 		}
 		if r.Local {
-			b.prolong(r, noteTTL) // Other edges may use the share for months.
+			b.prolong(r, localStateTTL) // Other edges may use the share for months.
 		}
-		// The share must end first, but another edge may have prolonged it, and the marks of released versions last only 25 hours.
+		// r must outlast the share, but another edge may have prolonged the share, and the marks of older versions last only 25 hours.
 		if r.Until.Before(share.Until) {
 			b.Store.Prolong(r.Kind, r.Key, r.Local, share.Until.Add(shareEndMargin))
 		}

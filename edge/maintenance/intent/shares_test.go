@@ -68,7 +68,7 @@ func TestAFileEndsAShareForGoodAndOnlyOnItsEdge(t *testing.T) {
 		two.learn(one)
 		one.load(change)
 		one.load(nil)
-		for range 2 * noteTTL / (6 * time.Hour) {
+		for range 2 * localStateTTL / (6 * time.Hour) {
 			two.learn(one)
 			two.wantShare(20_000)
 			two.Now = two.Now.Add(6 * time.Hour)

@@ -6,16 +6,17 @@ import (
 	"slices"
 )
 
-// State is what the intents demand of an edge. It is immutable.
+// State is what the intents (operators' commands and discovery's withdrawals) demand of an edge. It is immutable.
 type State struct {
 	Drains *Drains
-	// Endpoints are those of the view, in its order, followed by drained ones that are gone.
+	// Endpoints are those that the edge knows now, in the order of the [View], followed by drained ones that are Gone.
 	Endpoints []EndpointState
 	// Emptied are the upstreams in which the operator has knowingly drained every endpoint that exists.
 	Emptied []string
 
 	Shares map[Route]Share // The manually set shares that replace those in the file.
-	// DroppedShares are the routes whose shared share has ended on this edge, although the file is the one on which the command was based.
+	// DroppedShares are the routes whose gossiped manual share has ended on this edge, although the configuration file has the
+	// percentage that the command has overridden. For example, a reload has changed that percentage, and was then rolled back.
 	DroppedShares []Route
 	Reroutes      []Reroute
 	Rebalances    []Rebalance
@@ -38,13 +39,13 @@ type EndpointState struct {
 	Gone        bool // No source has it, and it has no connections.
 
 	Drain       *Drain // Nil unless it is drained by hand.
-	Withdrawn   bool
-	Down        bool
-	Failing     bool
-	Outside     bool
-	Unreachable bool
+	Withdrawn   bool   // Discovery reports that it is going away.
+	Down        bool   // It fails a check, and its clients are to leave.
+	Failing     bool   // It fails a check, even if its clients may stay.
+	Outside     bool   // Its node is outside its cluster.
+	Unreachable bool   // A delivery check cannot connect to its node.
 
-	otherService bool // As in [Upstream].
+	notBroker bool // From [Upstream].OtherService.
 }
 
 // Subject returns what identifies the endpoint.
@@ -58,10 +59,10 @@ func (e EndpointState) SeemsStopped() bool {
 // isCurrent reports whether the endpoint is still in the view, and in an upstream of the current configuration.
 func (e EndpointState) isCurrent() bool { return !e.Gone && !e.Removed }
 
-// drainedAsLast reports whether the endpoint is drained by a command that left its upstream no other endpoint.
+// drainedAsLast reports whether the endpoint's drain command emptied its upstream. [Book.Drain] sets Guarded in all other cases.
 func (e EndpointState) drainedAsLast() bool { return e.Drain != nil && !e.Drain.record.Guarded }
 
-// Desired returns the desired state.
+// Desired derives the state from the stored commands. It writes nothing.
 func (b *Book) Desired() State {
 	s := State{Drains: b.drains(), Bans: b.bans(), Kicks: b.kicks()}
 	withdrawals := b.withdrawals()
@@ -71,17 +72,18 @@ func (b *Book) Desired() State {
 			s.Endpoints = append(s.Endpoints, stateOf(u, e, s.Drains, withdrawals))
 		}
 	}
-	s.Endpoints = append(s.Endpoints, s.Drains.gone(&b.View)...)
+	s.Endpoints = append(s.Endpoints, s.Drains.goneEndpoints(&b.View)...)
 	s.Emptied = s.emptied(EndpointState.drainedAsLast)
-	s.Shares = b.shares(s.Drains.former)
-	s.DroppedShares = b.droppedShares(s.Drains.former)
-	s.RenamedListeners = b.names(kindListener).current()
-	s.Reroutes = b.reroutes(s.Drains.former, s.RenamedListeners)
+	s.Shares = b.shares(s.Drains.formerNames)
+	s.DroppedShares = b.droppedShares(s.Drains.formerNames)
+	s.RenamedListeners = b.formerNames(kindListener).currentByFormer()
+	s.Reroutes = b.reroutes(s.Drains.formerNames, s.RenamedListeners)
 	s.Rebalances = b.rebalances()
 	return s
 }
 
-// stateOf returns an endpoint of the view with the reasons for its clients to leave. A noted withdrawal counts only while no source offers the endpoint.
+// stateOf returns an endpoint of the view with the reasons for its clients to leave. A recorded withdrawal counts only while no source
+// offers the endpoint.
 func stateOf(u Upstream, e Endpoint, drains *Drains, withdrawals []Place) EndpointState {
 	place := Place{u.Name, e.Address}
 	state := EndpointState{
@@ -92,13 +94,13 @@ func stateOf(u Upstream, e Endpoint, drains *Drains, withdrawals []Place) Endpoi
 		Connections: e.Connections,
 		Absent:      e.Absent,
 		Removed:     u.Removed,
-		Withdrawn:   !e.offered() && slices.Contains(withdrawals, place),
+		Withdrawn:   !e.isOfferedBySource() && slices.Contains(withdrawals, place),
 		Down:        e.Down,
 		Failing:     e.Failing,
 		Outside:     e.Outside,
 		Unreachable: e.Unreachable,
 
-		otherService: u.OtherService,
+		notBroker: u.OtherService,
 	}
 	if drain, found := drains.Of(state.Subject()); found {
 		state.Drain = &drain
@@ -108,16 +110,17 @@ func stateOf(u Upstream, e Endpoint, drains *Drains, withdrawals []Place) Endpoi
 
 // EmptiedBy returns the upstreams that have no endpoint left once a target is drained.
 func (s *State) EmptiedBy(t Target) []string {
-	means := s.Drains.Means(t)
-	return s.emptied(func(e EndpointState) bool { return means(e.Subject()) })
+	isTargeted := s.Drains.Means(t)
+	return s.emptied(func(e EndpointState) bool { return isTargeted(e.Subject()) })
 }
 
-// emptied returns the upstreams of the configuration that have a selected endpoint, and no endpoint left besides the selected and the drained ones.
+// emptied returns the upstreams of the configuration that have a selected endpoint, and no endpoint left besides the selected and the
+// drained ones.
 func (s *State) emptied(selected func(EndpointState) bool) (upstreams []string) {
-	currentNames := s.Drains.former.current()
+	currentNames := s.Drains.formerNames.currentByFormer()
 	for _, e := range s.Endpoints {
 		upstream := cmp.Or(currentNames[e.Upstream], e.Upstream)
-		if _, configured := s.Drains.former[upstream]; !configured {
+		if !s.Drains.formerNames.isCurrent(upstream) {
 			continue
 		}
 		if !selected(e) || slices.Contains(upstreams, upstream) {
@@ -130,23 +133,24 @@ func (s *State) emptied(selected func(EndpointState) bool) (upstreams []string) 
 	return upstreams
 }
 
-// hasEndpointLeft reports whether an upstream has an endpoint that exists and is neither drained nor selected. An endpoint that is unready or down exists,
-// because the clients can wait for it.
+// hasEndpointLeft reports whether an upstream has an endpoint that exists and is neither drained nor selected. An endpoint that is unready
+// or down counts, because the clients can wait for it.
 func (s *State) hasEndpointLeft(upstream string, selected func(EndpointState) bool) bool {
 	for _, e := range s.Endpoints {
 		if e.Upstream != upstream || e.Drain != nil {
 			continue
 		}
-		if s.Drains.listed[e.Place].exists() && !selected(e) {
+		if s.Drains.knownEndpoints[e.Place].inPoolOrUnready() && !selected(e) {
 			return true
 		}
 	}
 	return false
 }
 
-// Follow notes the events that [Book.Desired] could not tell from the view later: withdrawals, changes of shares, and rebalances that have begun. Call it before
-// each Desired. Settled is false while connections of a previous process may still arrive.
-func (b *Book) Follow(settled bool) error {
-	upstreams := b.names(kindUpstream)
-	return errors.Join(b.followWithdrawals(settled), b.followShares(upstreams), b.followForcedReroutes(), b.followRebalances())
+// Follow writes records of the transient events that [Book.Desired] needs later: withdrawals, changes of shares, and the start of
+// rebalances. Call it before each Desired. countsAreComplete is false during an upgrade, while connections of the previous process may
+// still arrive.
+func (b *Book) Follow(countsAreComplete bool) error {
+	upstreams := b.formerNames(kindUpstream)
+	return errors.Join(b.followWithdrawals(countsAreComplete), b.recordShareChanges(upstreams), b.recordForcedReroutes(), b.followRebalances())
 }

@@ -10,6 +10,12 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
+// This file resolves what an operator has typed into endpoints. Besides the current endpoints, a target can name Removed ones, whose
+// upstream has left the configuration but still has connections, and Gone ones, which are known only from their drain.
+//
+// An unnamed endpoint has neither a name nor a node. Only its address ties it to a drained host: 10.0.0.1:8083 is drained with node1 if
+// node1 is at 10.0.0.1:1883.
+
 // Target is what a drain is about: a host, a node, or an endpoint of an upstream.
 type Target struct {
 	Host     string `json:"host,omitempty"` // An IP address, a host name, or a name of endpoints or of a node.
@@ -17,35 +23,36 @@ type Target struct {
 	Upstream string `json:"upstream,omitempty"` // It may be left out if only one upstream has the endpoint.
 	Endpoint string `json:"endpoint,omitempty"` // An address or a name. Without Upstream, [State.Find] also accepts a node here.
 
-	// Addresses are those at which Host also means the unnamed endpoints. [State.Find] sets them. They are separated by spaces, so that targets are comparable.
+	// Addresses are the addresses of Host, without ports, whose unnamed endpoints are drained with it. [State.Find] sets them. They are
+	// separated by spaces, so that targets are comparable.
 	Addresses string `json:"addresses,omitempty"`
 	// GoneName restricts Endpoint to the gone endpoint with this name, because another one has its address now. [State.Find] sets it.
 	GoneName string `json:"gone_name,omitempty"`
 }
 
-// nodePrefix begins the key of a node's record. No host has a space, so released versions keep the record without applying it.
+// nodePrefix begins the key of a node's record. Older versions read the key as a host, and its space makes it match none.
 const nodePrefix = "node "
 
-// group returns the key of the record of a host or a node, or "" for an endpoint.
-func (t Target) group() string {
+// groupKey returns the key of the record of a host or a node, or "" for an endpoint.
+func (t Target) groupKey() string {
 	if t.Node != "" {
 		return nodePrefix + t.Node
 	}
 	return t.Host
 }
 
-// groupOf is the reverse of [Target.group].
-func groupOf(key, addresses string) Target {
+// targetOfGroup is the reverse of [Target.groupKey].
+func targetOfGroup(key, addresses string) Target {
 	if node, found := strings.CutPrefix(key, nodePrefix); found {
 		return Target{Node: node}
 	}
 	return Target{Host: key, Addresses: addresses}
 }
 
-// record returns the kind and the key of the target's record.
-func (t Target) record() (kind, key string) {
-	if t.group() != "" {
-		return KindHostDrain, t.group()
+// recordKey returns the kind and the key of the target's record.
+func (t Target) recordKey() (kind, key string) {
+	if t.groupKey() != "" {
+		return KindHostDrain, t.groupKey()
 	}
 	return KindDrain, Place{t.Upstream, t.Endpoint}.Key()
 }
@@ -57,15 +64,15 @@ func (e NotFoundError) Error() string { return string(e) }
 
 func notFound(format string, args ...any) error { return NotFoundError(fmt.Sprintf(format, args...)) }
 
-// Find checks what an operator has typed, and returns it with the upstream and the address of an endpoint, with the full name of a node, or with the usual
-// notation of a host. The error is a [NotFoundError].
+// Find validates what an operator has typed, and returns its canonical form: an endpoint's upstream and address, a node's full name, or a
+// host. The error is a [NotFoundError].
 func (s *State) Find(t Target) (Target, error) {
 	switch {
 	case t.Node != "":
 		return s.findNode(t.Node)
 	case t.Endpoint == "":
 		return s.findHost(t.Host)
-	case t.Upstream == "" && s.meansNode(t.Endpoint):
+	case t.Upstream == "" && s.isNodeArgument(t.Endpoint):
 		return s.findNode(t.Endpoint)
 	}
 	return s.findEndpoint(t)
@@ -81,7 +88,7 @@ func (s *State) findEndpoint(t Target) (Target, error) {
 			return t, notFound("there is no upstream %.80q (upstreams: %s)", t.Upstream, listOf(s.upstreams))
 		}
 	}
-	found := match(candidates, t.Endpoint)
+	found := bestMatches(candidates, t.Endpoint)
 	switch {
 	case len(found) == 0:
 		return t, noSuchEndpoint(t, candidates)
@@ -89,7 +96,8 @@ func (s *State) findEndpoint(t Target) (Target, error) {
 		return t, ambiguousEndpoint(t, found)
 	}
 	e := found[0]
-	addressReused := e.Gone && s.Drains.listed[e.Place].Address != ""
+	_, addressInView := s.Drains.knownEndpoints[e.Place]
+	addressReused := e.Gone && addressInView
 	if addressReused {
 		return Target{Upstream: e.Upstream, Endpoint: e.Address, GoneName: e.Name}, nil
 	}
@@ -97,9 +105,9 @@ func (s *State) findEndpoint(t Target) (Target, error) {
 }
 
 func noSuchEndpoint(t Target, candidates []EndpointState) error {
-	alternatives := listOf(describe(candidates, EndpointState.label))
+	alternatives := listOf(distinct(candidates, EndpointState.nameAndAddress))
 	if t.Upstream == "" {
-		return notFound("there is no endpoint %.80q (endpoints: %s)%s", t.Endpoint, alternatives, orNode(candidates))
+		return notFound("there is no endpoint %.80q (endpoints: %s)%s", t.Endpoint, alternatives, nodeHint(candidates))
 	}
 	return notFound("upstream %s has no endpoint %.80q (endpoints: %s)", t.Upstream, t.Endpoint, alternatives)
 }
@@ -111,14 +119,14 @@ func ambiguousEndpoint(t Target, found []EndpointState) error {
 	upstreamAndAddress := func(e EndpointState) string { return shellword.Quote(e.Upstream) + " " + address(e) }
 	if t.Upstream == "" {
 		return notFound("%.80q matches %d endpoints: specify %s, or use --host for all endpoints of a host%s", t.Endpoint, len(found),
-			strings.Join(describe(found, upstreamAndAddress), " or "), orNode(found))
+			strings.Join(distinct(found, upstreamAndAddress), " or "), nodeHint(found))
 	}
 	return notFound("%d endpoints of upstream %s have the name %.80q: specify an address (%s), or use `--host %s` for all of them", len(found), t.Upstream, t.Endpoint,
-		strings.Join(describe(found, address), " or "), shellword.Quote(t.Endpoint))
+		strings.Join(distinct(found, address), " or "), shellword.Quote(t.Endpoint))
 }
 
-// match returns the endpoints with this address, or else with this name, or else with this node. It prefers those that are still part of the configuration.
-func match(candidates []EndpointState, text string) []EndpointState {
+// bestMatches returns the endpoints with this address, or else with this name, or else with this node. It prefers current endpoints.
+func bestMatches(candidates []EndpointState, text string) []EndpointState {
 	// An endpoint of a removed upstream is superseded if a current endpoint has its address.
 	superseded := func(e EndpointState) bool {
 		return e.Removed && slices.ContainsFunc(candidates, func(other EndpointState) bool { return other.Address == e.Address && other.isCurrent() })
@@ -138,15 +146,17 @@ func match(candidates []EndpointState, text string) []EndpointState {
 	return nil
 }
 
-// meansNode reports whether a single argument is to be read as the name of a node. It is not if it also names an endpoint of another node, or if it is
-// only the short name of a node, and also names exactly one of that node's several endpoints.
-func (s *State) meansNode(text string) bool {
+// isNodeArgument reports whether text, the only argument of a command, is to be read as a node. If text names both a node and an endpoint,
+// the endpoint wins in two cases:
+//   - The endpoint belongs to another node: "n1" is a node, and also the name of an endpoint of node n2.
+//   - The text "main" is short for the node main@host, and names just one of that node's several endpoints.
+func (s *State) isNodeArgument(text string) bool {
 	node, err := s.findNode(text)
 	if err != nil {
 		return false
 	}
-	endpoints := slicesx.Filter(match(s.Endpoints, text), func(e EndpointState) bool { return !e.Gone })
-	namesOtherNode := slices.ContainsFunc(endpoints, func(e EndpointState) bool { return !s.mayShareName(e, node) })
+	endpoints := slicesx.Filter(bestMatches(s.Endpoints, text), func(e EndpointState) bool { return !e.Gone })
+	namesOtherNode := slices.ContainsFunc(endpoints, func(e EndpointState) bool { return !s.belongsToNode(e, node) })
 	if namesOtherNode {
 		return false
 	}
@@ -158,9 +168,9 @@ func (s *State) meansNode(text string) bool {
 	return !namesOneOfSeveral
 }
 
-// mayShareName reports whether an endpoint can have the name of a node without making it ambiguous: it is drained with the node, or it is
-// on the node's host, like its dashboard. [State.Doubtful] reports it if it may have devices.
-func (s *State) mayShareName(e EndpointState, node Target) bool {
+// belongsToNode reports whether e is an endpoint of the node. If e names no node, it suffices that e is drained with the node or is on the
+// node's host, like its dashboard. If such an endpoint stays undrained and may have devices, [State.Doubtful] reports it.
+func (s *State) belongsToNode(e EndpointState, node Target) bool {
 	if e.Node != "" {
 		return e.Node == node.Node
 	}
@@ -169,7 +179,8 @@ func (s *State) mayShareName(e EndpointState, node Target) bool {
 	})
 }
 
-// findNode returns the node with this name. It also accepts the name of a container without its host, if only one host has such a container.
+// findNode returns the node with this name. It also accepts the name of a container without its host, if only one host has such a
+// container.
 func (s *State) findNode(name string) (Target, error) {
 	all := nodesOf(s.Endpoints)
 	if slices.Contains(all, name) {
@@ -187,18 +198,18 @@ func (s *State) findNode(name string) (Target, error) {
 }
 
 func nodesOf(endpoints []EndpointState) []string {
-	return slices.DeleteFunc(describe(endpoints, func(e EndpointState) string { return e.Node }), func(node string) bool { return node == "" })
+	return slices.DeleteFunc(distinct(endpoints, func(e EndpointState) string { return e.Node }), func(node string) bool { return node == "" })
 }
 
-// orNode offers the nodes of some endpoints at the end of an error.
-func orNode(endpoints []EndpointState) string {
+// nodeHint offers the nodes of some endpoints at the end of an error.
+func nodeHint(endpoints []EndpointState) string {
 	if nodes := nodesOf(endpoints); len(nodes) > 0 {
 		return "; you can also name a node: " + listOf(nodes)
 	}
 	return ""
 }
 
-// findHost returns the target for a host that has endpoints, with the addresses at which the unnamed endpoints can belong to no other node.
+// findHost returns the target for a host that has endpoints. Its Addresses leave out any address that another node also uses.
 func (s *State) findHost(host string) (Target, error) {
 	t := Target{Host: host}
 	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
@@ -206,53 +217,58 @@ func (s *State) findHost(host string) (Target, error) {
 	}
 	validName := host != "" && !strings.HasPrefix(host, nodePrefix)
 	if !validName || len(s.Of(t)) == 0 {
-		hosts := describe(s.Endpoints, func(e EndpointState) string { return hostOf(e.Address) })
+		hosts := distinct(s.Endpoints, func(e EndpointState) string { return hostOf(e.Address) })
 		return t, notFound("no endpoint is on host %.80q (hosts: %s)", host, listOf(hosts))
 	}
-	isMember := s.Drains.members(t)
-	exclusive := slicesx.Filter(s.Drains.hostsOf(host), func(address string) bool { return !s.Drains.hasOtherNamedEndpoint(address, isMember) })
-	t.Addresses = strings.Join(exclusive, " ")
+	isMember := s.Drains.memberMatcher(t)
+	isExclusive := func(address string) bool { return !s.Drains.hasOtherNamedEndpoint(address, isMember) }
+	t.Addresses = strings.Join(slicesx.Filter(s.Drains.hostAddressesOf(host), isExclusive), " ")
 	return t, nil
 }
 
-// Of returns the endpoints that a target from [State.Find] means on this edge. The target may come from an edge that has another name for the upstream.
+// Of returns the endpoints that a target from [State.Find] means on this edge. The target may come from an edge that has another name for
+// the upstream.
 func (s *State) Of(t Target) (found []EndpointState) {
-	means := s.Drains.Means(t)
+	isTargeted := s.Drains.Means(t)
 	for _, e := range s.Endpoints {
-		// A gone endpoint is skipped if the target also means the one that has its place now, because both have the same key.
+		// Gone endpoints come last. Skip one whose upstream and address are already in found, because both would get the same record.
 		replaced := e.Gone && containsPlace(found, e.Place)
-		if !replaced && means(e.Subject()) {
+		if !replaced && isTargeted(e.Subject()) {
 			found = append(found, e)
 		}
 	}
 	return found
 }
 
-// LeftOut returns the unnamed endpoints at the address of a host that its target does not include, because they may belong to another node there.
+// LeftOut returns the unnamed endpoints at the address of a host that its target does not include, because they may belong to another node
+// there.
 func (s *State) LeftOut(t Target) (found []EndpointState) {
 	if t.Host == "" {
 		return nil
 	}
-	means := s.Drains.Means(t)
-	addresses := s.Drains.hostsOf(t.Host)
+	isTargeted := s.Drains.Means(t)
+	addresses := s.Drains.hostAddressesOf(t.Host)
 	for _, e := range s.Endpoints {
-		unnamedOnHost := !e.Gone && unnamedOn(e.Subject(), addresses)
-		if unnamedOnHost && !means(e.Subject()) {
+		unnamedOnHost := !e.Gone && isUnnamedAt(e.Subject(), addresses)
+		if unnamedOnHost && !isTargeted(e.Subject()) {
 			found = append(found, e)
 		}
 	}
 	return found
 }
 
-// WithoutNodes returns targets that together mean the same as t, for an edge whose version knows neither nodes nor the unnamed endpoints of a host.
+// WithoutNodes returns targets that together mean the same as t, for an edge whose version knows neither nodes nor the unnamed endpoints of
+// a host.
 func (s *State) WithoutNodes(t Target) (targets []Target) {
-	if t.group() == "" {
+	if t.groupKey() == "" {
 		return []Target{t}
 	}
 	if t.Host != "" {
 		targets = append(targets, Target{Host: t.Host})
 	}
-	for _, e := range s.Drains.recorded(t, s.Of(t), false) {
+	const local = false
+	targetEndpoints := s.Of(t)
+	for _, e := range s.Drains.endpointsToRecord(t, targetEndpoints, local) {
 		coveredByHost := t.Host != "" && onHost(e.Subject(), t.Host)
 		if !coveredByHost {
 			targets = append(targets, Target{Upstream: e.Upstream, Endpoint: e.Address})
@@ -261,10 +277,10 @@ func (s *State) WithoutNodes(t Target) (targets []Target) {
 	return targets
 }
 
-func (e EndpointState) label() string { return strings.TrimSpace(e.Name + " " + e.Address) }
+func (e EndpointState) nameAndAddress() string { return strings.TrimSpace(e.Name + " " + e.Address) }
 
-// describe returns the different texts of some endpoints.
-func describe(endpoints []EndpointState, text func(EndpointState) string) (texts []string) {
+// distinct returns the values of text(e), without duplicates.
+func distinct(endpoints []EndpointState, text func(EndpointState) string) (texts []string) {
 	for _, e := range endpoints {
 		if t := text(e); !slices.Contains(texts, t) {
 			texts = append(texts, t)

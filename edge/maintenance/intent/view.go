@@ -14,7 +14,7 @@ type View struct {
 	Shared bool          // It also shares drains, shares, bans and rebalances with other edges.
 	Over   time.Duration // How long an eviction takes unless its command says otherwise.
 
-	NoDevices bool // It has no listeners other than for gRPC, as an agent that serves hooks.
+	NoDevices bool // The process has only gRPC listeners, for example an agent that serves hooks.
 
 	Upstreams []Upstream // Ordered by name.
 	Listeners []Listener // Ordered by name, without removed ones.
@@ -26,8 +26,8 @@ type View struct {
 // Upstream is an upstream with the state of its pool.
 type Upstream struct {
 	Name string
-	// Sources are where its endpoints come from: addresses, DNS names and services. A new upstream that has a source of a removed one is the same
-	// upstream under another name.
+	// Sources are where its endpoints come from: addresses, DNS names and services. A new upstream that has a source of a removed one is the
+	// same upstream under another name.
 	Sources []string
 	// Removed is set if the upstream is not in the configuration any more but may still have connections.
 	Removed bool
@@ -38,14 +38,15 @@ type Upstream struct {
 	Endpoints     []Endpoint
 }
 
-// Endpoint is an endpoint that is in a pool, still has connections, or is unready.
+// Endpoint is an endpoint that is in a pool, still has connections, or is unready: announced by discovery but not in the pool, like a pod
+// that fails its readiness probe.
 type Endpoint struct {
 	Address, Name string
 	Node          string
 	Source        string // Where it comes from, as in the status. It is empty if no source has it any more.
 	Connections   int
 	Absent        bool // It is not in the pool any more.
-	Down          bool // It fails a check, and the configuration says that its clients are to leave then.
+	Down          bool // Its clients must leave, because it fails a check and on_down or on_split is "close".
 	Failing       bool // It fails an active or a passive check, whatever that means for its clients.
 	Outside       bool // Its node is outside its cluster.
 	Unreachable   bool // A delivery check cannot connect to its node.
@@ -53,8 +54,8 @@ type Endpoint struct {
 	Pod           string // The UID of its pod, if Kubernetes lists one at its address.
 }
 
-// exists reports whether the endpoint is in the pool, or can return to it because it is only unready.
-func (e Endpoint) exists() bool { return !e.Absent || e.Discovery == discovery.Announced }
+// inPoolOrUnready reports whether the endpoint still exists: an unready one can return to the pool.
+func (e Endpoint) inPoolOrUnready() bool { return !e.Absent || e.Discovery == discovery.Announced }
 
 func (e Endpoint) label() label { return label{e.Name, e.Node} }
 
@@ -72,10 +73,10 @@ type Listener struct {
 
 // ShareRoute is a route with a share.
 type ShareRoute struct {
-	Name     string // Its other conditions.
+	Name     string // The route's conditions apart from the share.
 	Upstream string
-	InFile   int  // Thousandths of a percent.
-	Settable bool // A command that names the listener and the upstream means this route.
+	InFile   int  // The share in the configuration file, in thousandths of a percent.
+	Settable bool // `mqedge route` can set its share. Of a listener's routes to one upstream, at most one is settable.
 }
 
 // Upstream returns the upstream with this name, or nil.
@@ -86,7 +87,7 @@ func (v *View) Upstream(name string) *Upstream {
 	return nil
 }
 
-// endpoints returns all endpoints. Those of a removed upstream do not exist, even if discovery offers their address to another one.
+// endpoints returns all endpoints. It marks those of a removed upstream as absent, even if discovery offers their address to another one.
 func (v *View) endpoints() map[Place]Endpoint {
 	all := make(map[Place]Endpoint)
 	for _, u := range v.Upstreams {

@@ -7,9 +7,10 @@ import (
 	"github.com/mqedge/mqedge/discovery"
 )
 
-// withdrawals returns the endpoints that discovery has withdrawn. They are local records, because their clients may need longer to leave than discovery remembers them.
+// withdrawals returns the endpoints that discovery has withdrawn. The edge keeps its own records, because discovery may forget an endpoint
+// before all clients have left.
 func (b *Book) withdrawals() (places []Place) {
-	for _, r := range b.notes(kindWithdrawal) {
+	for _, r := range b.listLocal(kindWithdrawal) {
 		if p, ok := parsePlace(r.Key); ok {
 			places = append(places, p)
 		}
@@ -17,31 +18,32 @@ func (b *Book) withdrawals() (places []Place) {
 	return places
 }
 
-// followWithdrawals notes new withdrawals, and ends those whose endpoint is back or has no connections left. Settled is as in [Book.Follow].
-func (b *Book) followWithdrawals(settled bool) (err error) {
+// followWithdrawals records new withdrawals, and ends those whose endpoint is back or has no connections left.
+func (b *Book) followWithdrawals(countsAreComplete bool) (err error) {
 	known := b.withdrawals()
 	for _, u := range b.View.Upstreams {
 		for _, e := range u.Endpoints {
 			p := Place{u.Name, e.Address}
 			clientsMustLeave := e.Discovery == discovery.Withdrawn && e.Connections > 0
 			if clientsMustLeave && !slices.Contains(known, p) {
-				err = errors.Join(err, b.writeNote(kindWithdrawal, p.Key(), struct{}{}))
+				err = errors.Join(err, b.writeLocal(kindWithdrawal, p.Key(), struct{}{}))
 			}
 		}
 	}
 	for _, p := range known {
 		e, listed := b.endpoint(p)
-		offeredAgain := listed && e.offered()
-		allClientsLeft := settled && e.Connections == 0
+		offeredAgain := listed && e.isOfferedBySource()
+		// During an upgrade the counts are incomplete, because the previous process still holds connections.
+		allClientsLeft := countsAreComplete && e.Connections == 0
 		if offeredAgain || allClientsLeft {
-			err = errors.Join(err, b.dropNote(kindWithdrawal, p.Key()))
+			err = errors.Join(err, b.deleteLocal(kindWithdrawal, p.Key()))
 		}
 	}
 	return err
 }
 
-// offered reports whether a source offers the endpoint. A terminating pod is not offered, although it stays in the pool while it serves.
-func (e Endpoint) offered() bool {
+// isOfferedBySource is false for a terminating pod, although that pod stays in the pool while it serves.
+func (e Endpoint) isOfferedBySource() bool {
 	switch e.Discovery {
 	case discovery.Announced:
 		return true
