@@ -136,7 +136,7 @@ func (h *Host) Map(names map[string][]netip.Addr, now time.Time) Map {
 		if own, err := hostaddr.Up(); err == nil {
 			h.own = own
 		}
-		listening := make(map[uint16][]netip.Addr) // Earlier maps share the previous one.
+		listening := make(map[uint16][]netip.Addr) // Copy, because Maps that were returned still use h.listening.
 		maps.Copy(listening, h.listening)
 		maps.Copy(listening, listeningSockets())
 		h.listening = listening
