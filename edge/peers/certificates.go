@@ -14,22 +14,24 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// Records reach every member, so they must not contain private keys. A holder record only says which edge has a certificate, and when that
-// was ordered. An edge that serves the same names and has an older one requests it with a direct message.
+// Edges that serve the same names pass ACME certificates to each other. Gossip records reach every member, so they must not contain
+// private keys. A holder record only says which edge has a certificate, and when the certificate was ordered from the CA. An edge with an
+// older certificate then requests the newer one with a direct message. (writeSecret only keeps a record out of files and unencrypted
+// gossip.)
 
 const (
-	holderTTL      = time.Hour   // The holder writes its record again after half of it.
-	certificateGap = time.Second // between two looks for new certificates
-	fetchPoll      = 250 * time.Millisecond
+	holderTTL                = time.Hour // The holder renews its record after half of this time.
+	certificateCheckInterval = time.Second
+	fetchRetryInterval       = 250 * time.Millisecond
 )
 
-// The beginnings of direct messages. The certificate's ID follows, and in a response a space and the certificate with its key.
+// The prefixes of direct messages. The certificate's ID follows, and in a response a space and the certificate with its key.
 const (
 	certificateRequest  = "certificate? "
 	certificateResponse = "certificate: "
 )
 
-// sharesCertificates is false without encryption, as for tickets.
+// sharesCertificates requires encrypted gossip, because the messages contain private keys.
 func (m Member) sharesCertificates() bool { return m.shares("certificates") && m.Node.Encrypted() }
 
 // Serve replaces the automatic certificates that this edge serves. Edges with the same names share them.
@@ -46,12 +48,12 @@ func (s *State) Receive(from string, message []byte) bool {
 	switch {
 	case s.certificateNode() == nil:
 	case isRequest:
-		if data, _ := s.newest(string(request)); data != nil {
+		if data, _ := s.newestCertificate(string(request)); data != nil {
 			s.Send(from, slices.Concat([]byte(certificateResponse), request, []byte(" "), data))
 		}
 	case isResponse:
 		id, data, _ := bytes.Cut(response, []byte(" "))
-		s.accept(string(id), data)
+		s.acceptCertificate(string(id), data)
 	}
 	return isRequest || isResponse
 }
@@ -59,15 +61,15 @@ func (s *State) Receive(from string, message []byte) bool {
 // shareCertificates announces the certificates of this edge, and fetches newer ones, until ctx ends.
 func (s *State) shareCertificates(ctx context.Context, node *gossip.Node) {
 	for ctx.Err() == nil {
-		s.takeReleased(node)
+		s.acceptLegacyCertificates(node)
 		s.announceCertificates(node)
 		for _, c := range s.served() {
-			if data, ordered := s.newest(c.ID()); data != nil && c.Wants(ordered) {
-				s.accept(c.ID(), data)
+			if data, orderedAt := s.newestCertificate(c.ID()); data != nil && c.Wants(orderedAt) {
+				s.acceptCertificate(c.ID(), data)
 			}
 			s.requestNewer(node, c)
 		}
-		beat.Sleep(ctx, certificateGap)
+		beat.Sleep(ctx, certificateCheckInterval)
 	}
 }
 
@@ -75,20 +77,22 @@ func (s *State) shareCertificates(ctx context.Context, node *gossip.Node) {
 func (s *State) announceCertificates(node *gossip.Node) {
 	store, held := node.Records(), make(map[string]bool)
 	for _, c := range s.served() {
-		data, ordered := s.newest(c.ID())
+		data, orderedAt := s.newestCertificate(c.ID())
 		key := c.ID() + " " + node.Name()
 		if data == nil {
 			continue
 		}
 		held[key] = true
-		value := ordered.UTC().AppendFormat(nil, time.RFC3339Nano)
-		if r, _ := store.Get(KindHolder, key, false, time.Now()); bytes.Equal(r.Value, value) && time.Until(r.Until) > holderTTL/2 {
+		value := orderedAt.UTC().AppendFormat(nil, time.RFC3339Nano)
+		const local = false
+		r, _ := store.Get(KindHolder, key, local, time.Now())
+		if upToDate := bytes.Equal(r.Value, value) && time.Until(r.Until) > holderTTL/2; upToDate {
 			continue
 		}
 		_, err := writeSecret(store, KindHolder, key, value, holderTTL)
-		s.complain("cannot share the certificate with other edges", c, err)
+		s.logErrorOnce("cannot share the certificate with other edges", c, err)
 	}
-	for _, r := range applying(store, KindHolder) {
+	for _, r := range activeRecords(store, KindHolder) {
 		if r.Owner == node.Name() && !held[r.Key] {
 			deleteSecret(store, KindHolder, r.Key)
 		}
@@ -97,9 +101,9 @@ func (s *State) announceCertificates(node *gossip.Node) {
 
 // requestNewer requests a certificate from one of the edges that have a newer one, and reports whether there is such an edge.
 func (s *State) requestNewer(node *gossip.Node, c *acme.Certificate) bool {
-	holders := slices.DeleteFunc(applying(node.Records(), KindHolder), func(r records.Record) bool {
-		ordered, err := time.Parse(time.RFC3339Nano, string(r.Value))
-		return err != nil || !strings.HasPrefix(r.Key, c.ID()+" ") || !c.Wants(ordered)
+	holders := slices.DeleteFunc(activeRecords(node.Records(), KindHolder), func(r records.Record) bool {
+		orderedAt, err := time.Parse(time.RFC3339Nano, string(r.Value))
+		return err != nil || !strings.HasPrefix(r.Key, c.ID()+" ") || !c.Wants(orderedAt)
 	})
 	if len(holders) == 0 {
 		return false
@@ -115,34 +119,34 @@ func (s *State) requestNewer(node *gossip.Node, c *acme.Certificate) bool {
 // awaitCertificate returns when no other edge is known to have a newer certificate. It gives up after a while, so that an edge which
 // does not respond cannot prevent a renewal.
 func (s *State) awaitCertificate(ctx context.Context, node *gossip.Node, id string) {
-	ctx, cancel := context.WithTimeout(ctx, meetTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peerWaitTimeout)
 	defer cancel()
-	s.takeReleased(node)
-	for _, c := range s.servedAs(id) {
+	s.acceptLegacyCertificates(node)
+	for _, c := range s.servedWithID(id) {
 		for ctx.Err() == nil && s.requestNewer(node, c) {
-			beat.Sleep(ctx, fetchPoll)
+			beat.Sleep(ctx, fetchRetryInterval)
 		}
 	}
 }
 
-// accept offers the certificate of another edge to those with its ID.
-func (s *State) accept(id string, data []byte) {
-	for _, c := range s.servedAs(id) {
-		s.complain("cannot use the certificate received from another edge", c, c.Accept(data))
+// acceptCertificate passes a certificate from another edge to each local [acme.Certificate] with that ID.
+func (s *State) acceptCertificate(id string, data []byte) {
+	for _, c := range s.servedWithID(id) {
+		s.logErrorOnce("cannot use the certificate received from another edge", c, c.Accept(data))
 	}
 }
 
-// newest returns the newest certificate with an ID that this edge can give to others, or nil.
-func (s *State) newest(id string) (data []byte, ordered time.Time) {
-	for _, c := range s.servedAs(id) {
-		if own, at := c.Data(); at.After(ordered) {
-			data, ordered = own, at
+// newestCertificate returns the newest certificate with an ID that this edge can give to others, or nil.
+func (s *State) newestCertificate(id string) (data []byte, orderedAt time.Time) {
+	for _, c := range s.servedWithID(id) {
+		if own, at := c.Data(); at.After(orderedAt) {
+			data, orderedAt = own, at
 		}
 	}
-	return data, ordered
+	return data, orderedAt
 }
 
-// certificateNode returns the node if this edge shares certificates, or nil.
+// certificateNode returns the gossip node if this edge shares certificates, or nil.
 func (s *State) certificateNode() *gossip.Node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,8 +162,8 @@ func (s *State) served() []*acme.Certificate {
 	return s.certificates
 }
 
-// servedAs returns the certificates with an ID. There are several if listeners differ only in state_dir.
-func (s *State) servedAs(id string) []*acme.Certificate {
+// servedWithID returns the certificates with an ID. There are several if listeners differ only in state_dir.
+func (s *State) servedWithID(id string) []*acme.Certificate {
 	return slices.DeleteFunc(slices.Clone(s.served()), func(c *acme.Certificate) bool { return c.ID() != id })
 }
 
@@ -172,17 +176,17 @@ func liveMembers(node *gossip.Node) map[string]bool {
 	return live
 }
 
-// complain logs an error unless it is the same as before.
-func (s *State) complain(what string, c *acme.Certificate, err error) {
+// logErrorOnce logs an error, unless the previous call with this message and certificate had the same error.
+func (s *State) logErrorOnce(message string, c *acme.Certificate, err error) {
 	text := ""
 	if err != nil {
 		text = err.Error()
 	}
 	s.mu.Lock()
-	known := s.complaints[what+c.ID()] == text
-	s.complaints[what+c.ID()] = text
+	isRepeat := s.lastErrors[message+c.ID()] == text
+	s.lastErrors[message+c.ID()] = text
 	s.mu.Unlock()
-	if !known && err != nil {
-		s.options.Log.Error(what, "certificate", c.ID(), "error", err)
+	if !isRepeat && err != nil {
+		s.options.Log.Error(message, "certificate", c.ID(), "error", err)
 	}
 }

@@ -19,7 +19,7 @@ func parts(id string, expires int64, data []byte) []records.Record {
 	var list []records.Record
 	all := slices.Collect(slices.Chunk(data, records.MaxSharedValue))
 	for i, part := range all {
-		list = append(list, records.Record{Key: fmt.Sprintf("%s %d %s %02d %02d", id, expires, sumOf(data), i, len(all)), Value: part})
+		list = append(list, records.Record{Key: fmt.Sprintf("%s %d %s %02d %02d", id, expires, checksum(data), i, len(all)), Value: part})
 	}
 	return list
 }
@@ -59,7 +59,7 @@ func TestAnEdgeThatSharesNothingOrdersItsCertificates(t *testing.T) {
 	}
 	release()
 	must.Succeed(t, e.Answer("mqtt.example.com-01234567", []acme.Challenge{{Token: "t", Answer: "a"}}))
-	if all := slices.Concat(applying(e.node.Records(), KindClaim), applying(e.node.Records(), KindAnswer)); len(all) > 0 {
+	if all := slices.Concat(activeRecords(e.node.Records(), KindClaim), activeRecords(e.node.Records(), KindAnswer)); len(all) > 0 {
 		t.Errorf("it has shared %v", all)
 	}
 }

@@ -48,7 +48,7 @@ func TestRecordsOnlySayWhoHasACertificate(t *testing.T) {
 	}
 	e.Serve(nil)
 	e.announceCertificates(e.node)
-	if left := applying(e.node.Records(), KindHolder); len(left) > 0 {
+	if left := activeRecords(e.node.Records(), KindHolder); len(left) > 0 {
 		t.Errorf("it still announces %+v", left)
 	}
 }
@@ -76,8 +76,8 @@ func TestTheKeyOfAReleasedEdgeThatNoLongerRunsIsDeletedEverywhere(t *testing.T) 
 		r.Kind, r.Owner, r.Stamp, r.Until, r.Local = KindCertificate, "gone~1", 1, now.Add(24*time.Hour), true
 		store.Merge(r, now)
 	}
-	e.takeReleased(e.node)
-	if data, _ := c.Data(); data != nil || len(applying(store, KindCertificate)) > 0 {
+	e.acceptLegacyCertificates(e.node)
+	if data, _ := c.Data(); data != nil || len(activeRecords(store, KindCertificate)) > 0 {
 		t.Error("the key is used or kept")
 	}
 	for _, r := range list {

@@ -18,25 +18,25 @@ import (
 )
 
 const (
-	healthInterval = 2 * time.Second
-	seenWithin     = 30 * time.Second // older observations do not count
-	reportTTL      = 30 * time.Second
-	repeatAfter    = 10 * time.Second // for a report that stays the same
-	probeAgain     = 10 * time.Second // after a probe of the same endpoint
-	maxProbes      = 8                // at a time
+	healthInterval      = 2 * time.Second
+	seenWithin          = 30 * time.Second // Older observations do not count.
+	reportTTL           = 30 * time.Second
+	repeatAfter         = 10 * time.Second // An unchanged report is written again after this time.
+	minProbeInterval    = 10 * time.Second // The minimum time between two probes of one endpoint.
+	maxConcurrentProbes = 8
 )
 
 // health exchanges health reports with other edges. If they agree that an endpoint fails and this edge has not used it lately, it probes
 // the endpoint itself. Reports of others alone take nothing out of use: see [balancer.Pool.Corroborate].
 type health struct {
-	node      *gossip.Node
-	upstreams map[string]Upstream
-	sent      map[string]sentReport      // by upstream
-	probed    map[intent.Place]time.Time // lately
-	slots     chan struct{}
-	running   sync.WaitGroup // probes
-	results   *prometheus.CounterVec
-	log       *slog.Logger
+	node          *gossip.Node
+	upstreams     map[string]Upstream
+	sent          map[string]sentReport // By upstream.
+	lastProbe     map[intent.Place]time.Time
+	probeSlots    chan struct{}
+	runningProbes sync.WaitGroup
+	results       *prometheus.CounterVec
+	log           *slog.Logger
 }
 
 type sentReport struct {
@@ -47,9 +47,9 @@ type sentReport struct {
 func (s *State) shareHealth(ctx context.Context, node *gossip.Node, upstreams map[string]Upstream) {
 	h := &health{
 		node: node, upstreams: upstreams, results: s.probes, log: s.options.Log,
-		sent: make(map[string]sentReport), probed: make(map[intent.Place]time.Time), slots: make(chan struct{}, maxProbes),
+		sent: make(map[string]sentReport), lastProbe: make(map[intent.Place]time.Time), probeSlots: make(chan struct{}, maxConcurrentProbes),
 	}
-	defer h.running.Wait()
+	defer h.runningProbes.Wait()
 	for ctx.Err() == nil {
 		h.exchange(ctx, time.Now())
 		beat.Sleep(ctx, healthInterval)
@@ -57,14 +57,14 @@ func (s *State) shareHealth(ctx context.Context, node *gossip.Node, upstreams ma
 }
 
 func (h *health) exchange(ctx context.Context, now time.Time) {
-	reports := applying(h.node.Records(), KindHealth)
+	reports := activeRecords(h.node.Records(), KindHealth)
 	alive := make(map[string]bool)
 	if len(reports) > 0 {
 		for _, m := range h.node.Members() {
 			alive[m.Name] = m.Alive
 		}
 	}
-	maps.DeleteFunc(h.probed, func(_ intent.Place, at time.Time) bool { return now.Sub(at) >= probeAgain })
+	maps.DeleteFunc(h.lastProbe, func(_ intent.Place, at time.Time) bool { return now.Sub(at) >= minProbeInterval })
 	for name, up := range h.upstreams {
 		others := reportsOn(name, h.node.Name(), reports, alive)
 		seen := up.Pool.HealthReports(seenWithin)
@@ -75,12 +75,14 @@ func (h *health) exchange(ctx context.Context, now time.Time) {
 	}
 }
 
-// report shares a report that is new or about to expire.
+// report shares a report that is new or about to expire. An empty value deletes the previous report.
 func (h *health) report(upstream string, value []byte, now time.Time) {
 	before, key := h.sent[upstream], reportKey(upstream, h.node.Name())
+	stillEmpty := len(value) == 0 && before.value == nil
+	sentRecently := bytes.Equal(value, before.value) && now.Sub(before.at) < repeatAfter
 	var err error
 	switch {
-	case len(value) == 0 && before.value == nil, bytes.Equal(value, before.value) && now.Sub(before.at) < repeatAfter:
+	case stillEmpty, sentRecently:
 	case len(value) == 0:
 		delete(h.sent, upstream)
 		_, err = h.node.Records().Write(records.Record{Kind: KindHealth, Key: key, Deleted: true}, now)
@@ -88,7 +90,7 @@ func (h *health) report(upstream string, value []byte, now time.Time) {
 		h.sent[upstream] = sentReport{value, now}
 		_, err = h.node.Records().Write(records.Record{Kind: KindHealth, Key: key, Value: value, Until: now.Add(reportTTL)}, now)
 	}
-	if err != nil { // other edges then find out for themselves
+	if err != nil { // The other edges then find out for themselves.
 		h.log.Debug("cannot share a health report with other edges", "upstream", upstream, "error", err)
 	}
 }
@@ -103,17 +105,17 @@ func (h *health) probeSuspects(ctx context.Context, upstream string, seen []bala
 	}
 	for _, addr := range suspects(addrs, others) {
 		e := intent.Place{Upstream: upstream, Address: addr}
-		if _, probed := h.probed[e]; probed || known[addr] {
+		if _, probed := h.lastProbe[e]; probed || known[addr] {
 			continue
 		}
 		select {
-		case h.slots <- struct{}{}:
+		case h.probeSlots <- struct{}{}:
 		default:
-			return // the next exchange continues
+			return // The next exchange continues.
 		}
-		h.probed[e] = now
-		h.running.Go(func() {
-			defer func() { <-h.slots }()
+		h.lastProbe[e] = now
+		h.runningProbes.Go(func() {
+			defer func() { <-h.probeSlots }()
 			h.probe(ctx, e)
 		})
 	}
@@ -123,7 +125,7 @@ func (h *health) probe(ctx context.Context, e intent.Place) {
 	up := h.upstreams[e.Upstream]
 	err := up.Probe(ctx, e.Address)
 	if ctx.Err() != nil {
-		return // the probe was interrupted
+		return // The probe was interrupted.
 	}
 	result := "ok"
 	if err != nil {

@@ -24,7 +24,7 @@ func (s *State) Members() (members []maintenance.Member) {
 	return members
 }
 
-// Send implements [maintenance.Peers]. The sender repeats a message that gets no response, and reports the member as silent.
+// Send implements [maintenance.Peers]. It may drop the message: callers that get no response retry, or report the member as silent.
 func (s *State) Send(member string, message []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

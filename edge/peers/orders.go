@@ -15,15 +15,18 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
+// Edges that serve the same names coordinate their ACME orders through gossip records. A claim is a lock that lets one edge order a
+// certificate. An answer is the response to a challenge, which every edge needs, because the CA may connect to any of them.
+
 const (
-	claimTTL     = 6 * time.Minute // a little more than an order may take
-	claimSettles = time.Second     // for claims that others make at the same time
-	answerTTL    = 10 * time.Minute
-	ordersTTL    = 24 * time.Hour // longer than any pause between orders
+	claimTTL    = 6 * time.Minute // A little more than an order may take.
+	claimWindow = time.Second     // How long an edge waits for competing claims to arrive.
+	answerTTL   = 10 * time.Minute
+	ordersTTL   = 24 * time.Hour // Longer than any pause between orders.
 )
 
-// Claim implements [acme.Peers]. The oldest claim of a member that is alive wins. Claims of this host do not count: its processes have a common
-// state folder.
+// Claim implements [acme.Peers]. It acquires the right to order a certificate; ok is false if another edge has it. The oldest claim of a
+// live member wins. Claims from this host do not compete, because its processes share a state directory.
 func (s *State) Claim(ctx context.Context, id string) (release func(), ok bool) {
 	node := s.certificateNode()
 	if node == nil {
@@ -33,10 +36,11 @@ func (s *State) Claim(ctx context.Context, id string) (release func(), ok bool) 
 	case <-ctx.Done():
 		return nil, false
 	case <-node.Joined():
-	case <-time.After(meetTimeout):
+	case <-time.After(peerWaitTimeout):
 	}
 	s.awaitCertificate(ctx, node, id)
-	if claimedBefore(node, id, records.Record{Stamp: math.MaxUint64}) {
+	afterAllClaims := records.Record{Stamp: math.MaxUint64}
+	if otherHostHasClaim := claimedBefore(node, id, afterAllClaims); otherHostHasClaim {
 		return nil, false
 	}
 	key := id + " " + node.Name()
@@ -49,31 +53,31 @@ func (s *State) Claim(ctx context.Context, id string) (release func(), ok bool) 
 		s.options.Log.Warn("cannot announce the certificate order; other edges may order the same certificate", "certificate", id, "error", err)
 		return release, true
 	}
-	beat.Sleep(ctx, claimSettles)
+	beat.Sleep(ctx, claimWindow)
 	if claimedBefore(node, id, claim) {
 		release()
 		return nil, false
 	}
-	s.awaitCertificate(ctx, node, id)
+	s.awaitCertificate(ctx, node, id) // Another edge may have finished an order in the meantime.
 	return release, true
 }
 
 // claimedBefore reports whether another host has an older claim to a certificate. Equal stamps are common, because a pause between orders
 // ends in the same millisecond on all edges. The names of the members then decide.
 func claimedBefore(node *gossip.Node, id string, claim records.Record) bool {
-	own := records.Record{Owner: node.Name()}.Host()
+	ownHost := records.Record{Owner: node.Name()}.Host()
 	var gone []string
 	for _, m := range node.Members() {
 		if !m.Alive {
 			gone = append(gone, m.Name)
 		}
 	}
-	return slices.ContainsFunc(applying(node.Records(), KindClaim), func(r records.Record) bool {
-		return strings.HasPrefix(r.Key, id+" ") && r.Host() != own && claim.After(r) && !slices.Contains(gone, r.Owner)
+	return slices.ContainsFunc(activeRecords(node.Records(), KindClaim), func(r records.Record) bool {
+		return strings.HasPrefix(r.Key, id+" ") && r.Host() != ownHost && claim.After(r) && !slices.Contains(gone, r.Owner)
 	})
 }
 
-// Series implements [acme.Peers].
+// Series implements [acme.Peers]. It returns the edges' common history of recent orders for a certificate.
 func (s *State) Series(id string) acme.Series {
 	var series acme.Series
 	if node := s.certificateNode(); node != nil {
@@ -99,7 +103,7 @@ func (s *State) ShareSeries(id string, series acme.Series) {
 	}
 }
 
-// Answer implements [acme.Peers].
+// Answer implements [acme.Peers]. It publishes a certificate's pending challenges with their answers, and deletes earlier ones.
 func (s *State) Answer(id string, challenges []acme.Challenge) error {
 	node := s.certificateNode()
 	if node == nil {
@@ -120,7 +124,7 @@ func (s *State) Answer(id string, challenges []acme.Challenge) error {
 			return fmt.Errorf("cannot share the ACME challenge with other edges: %w", err)
 		}
 	}
-	for _, r := range applying(node.Records(), KindAnswer) {
+	for _, r := range activeRecords(node.Records(), KindAnswer) {
 		if strings.HasPrefix(r.Key, id+" ") && !current[r.Key] {
 			deleteSecret(node.Records(), KindAnswer, r.Key)
 		}
@@ -128,9 +132,9 @@ func (s *State) Answer(id string, challenges []acme.Challenge) error {
 	return nil
 }
 
-// followAnswers lets this edge answer authorities that others have asked for certificates.
-func (s *State) followAnswers(ctx context.Context, node *gossip.Node) {
-	follow(ctx, node.Records(), KindAnswer, func(list []records.Record) {
+// watchAnswers lets this edge answer the challenges of other edges' orders, until ctx ends.
+func (s *State) watchAnswers(ctx context.Context, node *gossip.Node) {
+	watchRecords(ctx, node.Records(), KindAnswer, func(list []records.Record) {
 		var challenges []acme.Challenge
 		for _, r := range list {
 			var c acme.Challenge

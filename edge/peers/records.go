@@ -8,18 +8,18 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// applying returns the records of a kind that apply now, ordered by key.
-func applying(store *records.Store, kind string) []records.Record {
+// activeRecords returns the records of a kind that are neither deleted nor expired, ordered by key.
+func activeRecords(store *records.Store, kind string) []records.Record {
 	now := time.Now()
 	return slices.DeleteFunc(store.List(kind, now), func(r records.Record) bool { return !r.Applies(now) })
 }
 
-// follow calls update with the records of a kind that apply: at once, and whenever one changes or ends, until ctx ends.
-func follow(ctx context.Context, store *records.Store, kind string, update func([]records.Record)) {
+// watchRecords calls update with the active records of a kind: at once, and whenever one changes or ends, until ctx ends.
+func watchRecords(ctx context.Context, store *records.Store, kind string, update func([]records.Record)) {
 	changed, stop := store.Subscribe(kind)
 	defer stop()
 	for ctx.Err() == nil {
-		list := applying(store, kind)
+		list := activeRecords(store, kind)
 		update(list)
 		var ended <-chan time.Time
 		if len(list) > 0 {

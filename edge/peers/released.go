@@ -13,8 +13,9 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// Edges of version 155e789 put certificates with their private keys into records, which reach every member. This version reads such records,
-// but never writes or relays one. Those edges therefore order certificates of their own, and claims and answers still work with them.
+// This file keeps compatibility with legacy edges: older versions (155e789 in docs/reference/earlier-builds.md) that share certificates
+// with their private keys in records, which reach every member. This version reads such records, but never writes or relays one, so legacy
+// edges have to order their own certificates. The records that lock an ACME order and answer its challenges (orders.go) still work.
 
 // Admit implements [gossip.Options].Admit. It drops the private keys of certificates that this process does not serve, and makes the others
 // local, so that gossip does not pass them on.
@@ -24,15 +25,15 @@ func (s *State) Admit(r records.Record) (records.Record, bool) {
 	}
 	id, _, _ := strings.Cut(r.Key, " ")
 	r.Local = true
-	return r, len(s.servedAs(id)) > 0
+	return r, len(s.servedWithID(id)) > 0
 }
 
-// takeReleased uses the certificates that running edges of a released version share, if they are newer than the own ones.
+// acceptLegacyCertificates uses the certificates that running legacy edges share, if they are newer than this edge's certificates.
 //
-// It deletes those of edges that no longer run, because other members would keep a key for a day, and hand it back after an operator has
-// removed it. A released edge that still has the certificate shares it again.
-func (s *State) takeReleased(node *gossip.Node) {
-	list := applying(node.Records(), KindCertificate)
+// It deletes the records of edges that no longer run. Otherwise other members would keep a private key for a day, and hand it back after an
+// operator has removed it. A legacy edge that still has the certificate shares it again.
+func (s *State) acceptLegacyCertificates(node *gossip.Node) {
+	list := activeRecords(node.Records(), KindCertificate)
 	if len(list) == 0 {
 		return
 	}
@@ -47,24 +48,24 @@ func (s *State) takeReleased(node *gossip.Node) {
 		return true
 	})
 	for id, latest := range decodeCertificates(list) {
-		s.accept(id, latest.data)
+		s.acceptCertificate(id, latest.data)
 	}
 }
 
-// shared is a certificate with its key that members share.
-type shared struct {
+// legacyCertificate is a certificate with its private key, assembled from records.
+type legacyCertificate struct {
 	expires time.Time
 	data    []byte
 }
 
-// decodeCertificates returns the complete certificate of each id that expires last. A certificate has several records, as the size of one is limited. Their
-// keys are the id, the time of expiry, a checksum, the number of the part, and how many there are.
-func decodeCertificates(list []records.Record) map[string]shared {
+// decodeCertificates returns, for each id, the complete certificate with the latest expiry. Records are limited in size, so a certificate
+// is split into parts. A record's Key has the form "ID EXPIRY CHECKSUM PART COUNT". PART is zero-padded, so the keys sort in order.
+func decodeCertificates(list []records.Record) map[string]legacyCertificate {
 	list = slices.Clone(list)
 	slices.SortFunc(list, func(a, b records.Record) int { return cmp.Compare(a.Key, b.Key) })
-	latest := make(map[string]shared)
+	latest := make(map[string]legacyCertificate)
 	var parts [][]byte
-	before := ""
+	previousPrefix := ""
 	for _, r := range list {
 		fields := strings.Split(r.Key, " ")
 		if len(fields) != 5 {
@@ -77,25 +78,25 @@ func decodeCertificates(list []records.Record) map[string]shared {
 			continue
 		}
 		prefix := strings.Join(fields[:3], " ") + " "
-		if prefix != before {
-			before, parts = prefix, nil
+		if prefix != previousPrefix {
+			previousPrefix, parts = prefix, nil
 		}
 		if number != len(parts) {
-			continue // one is missing, so the certificate never becomes complete
+			continue // A part is missing, so the certificate never becomes complete.
 		}
 		parts = append(parts, r.Value)
 		at := time.Unix(expires, 0)
 		if len(parts) != count || !at.After(latest[fields[0]].expires) {
 			continue
 		}
-		if data := slices.Concat(parts...); sumOf(data) == fields[2] {
-			latest[fields[0]] = shared{at, data}
+		if data := slices.Concat(parts...); checksum(data) == fields[2] {
+			latest[fields[0]] = legacyCertificate{at, data}
 		}
 	}
 	return latest
 }
 
-func sumOf(data []byte) string {
+func checksum(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:4])
 }

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	maxReported = 64 // endpoints in a report: as many as fit into a record
-	minFailing  = 2  // edges that report an endpoint as failing; if one does, it may be its own network
+	maxReported = 64 // The number of endpoints that fit into a report's record.
+	minFailing  = 2  // How many edges must see an endpoint fail. A single edge may have a network fault of its own.
 )
 
 // healthReport is what an edge has seen of endpoints, by endpointID: true means failing, false working.

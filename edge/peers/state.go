@@ -16,17 +16,17 @@ import (
 
 // The kinds of records that edges share.
 const (
-	KindHealth  = "vote"
-	KindTickets = "tickets"
+	KindHealth  = "vote"    // Which endpoints an edge has seen fail or work.
+	KindTickets = "tickets" // A secret for TLS session tickets.
 
-	KindCertificate = "certificate" // Only released versions write these, which contain private keys.
-	KindHolder      = "acme_holder"
-	KindOrders      = "acme_orders"
-	KindAnswer      = "acme_answer"
-	KindClaim       = "acme_claim"
+	KindCertificate = "certificate" // A certificate with its private key. Only older versions write it.
+	KindHolder      = "acme_holder" // Which edge has a certificate.
+	KindOrders      = "acme_orders" // The history of a certificate's orders.
+	KindAnswer      = "acme_answer" // The answer to an ACME challenge.
+	KindClaim       = "acme_claim"  // An edge's lock on ordering a certificate.
 )
 
-// Kinds returns all of them.
+// Kinds returns all kinds above.
 func Kinds() []string {
 	return []string{KindHealth, KindTickets, KindCertificate, KindHolder, KindOrders, KindAnswer, KindClaim}
 }
@@ -34,25 +34,25 @@ func Kinds() []string {
 // Options do not change while the process runs.
 type Options struct {
 	Log *slog.Logger
-	// Answers gets the answers to the challenges of other edges.
+	// Answers receives the ACME challenges of other edges' orders, so that this edge can answer them.
 	Answers *acme.Answers
 }
 
 // Member describes this process as a member of gossip. The zero value is not a member.
 type Member struct {
 	Node  *gossip.Node
-	Share []string // gossip.share: drains, health, tickets, certificates
+	Share []string // The setting gossip.share: drains, health, tickets, certificates.
 }
 
 func (m Member) shares(what string) bool { return m.Node != nil && slices.Contains(m.Share, what) }
 
-// sharesTickets is false without encryption: anybody on the network could then read the secrets, and send some.
+// sharesTickets requires encrypted gossip. Otherwise anybody on the network could read or forge the secrets of TLS session tickets.
 func (m Member) sharesTickets() bool { return m.shares("tickets") && m.Node.Encrypted() }
 
 // Config is what a reload can change.
 type Config struct {
 	Upstreams map[string]Upstream
-	Tickets   bool // some listener derives its ticket keys from the shared secrets
+	Tickets   bool // Some listener derives its session ticket keys from the shared secrets.
 }
 
 // Upstream is an upstream whose health edges share. They know it by its name.
@@ -73,16 +73,16 @@ type State struct {
 	config  Config
 	sending map[string]int // Messages on their way, by member.
 
-	certificates []*acme.Certificate // that this edge serves
-	complaints   map[string]string   // the latest error of each kind and certificate
+	certificates []*acme.Certificate // The ACME certificates that this edge serves.
+	lastErrors   map[string]string   // For logErrorOnce, by log message and certificate ID.
 }
 
 // New returns the state of a process that is not a member of gossip.
 func New(o Options) *State {
-	return &State{options: o, probes: newProbeCounter(), sending: make(map[string]int), complaints: make(map[string]string)}
+	return &State{options: o, probes: newProbeCounter(), sending: make(map[string]int), lastErrors: make(map[string]string)}
 }
 
-// Join replaces the member. Call it between two runs.
+// Join sets this process's gossip membership. Call it while [State.Run] is not running.
 func (s *State) Join(m Member) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,19 +95,19 @@ func (s *State) Encrypted() bool {
 	return node != nil && node.Encrypted()
 }
 
-// Configure puts a configuration and what is known of the other edges in force. Call it between two runs.
+// Configure applies a configuration, and loads the ticket secrets that gossip has delivered. Call it while [State.Run] is not running.
 func (s *State) Configure(c Config) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.config = c
 	if s.member.sharesTickets() {
-		s.secrets.Set(decodeSecrets(applying(s.member.Node.Records(), KindTickets)))
+		s.secrets.Set(decodeSecrets(activeRecords(s.member.Node.Records(), KindTickets)))
 	} else {
 		s.secrets.Set(nil)
 	}
 }
 
-// Run exchanges what the member shares until ctx ends.
+// Run exchanges health reports, ticket secrets and certificates, as far as gossip.share lists them, until ctx ends.
 func (s *State) Run(ctx context.Context) {
 	s.mu.Lock()
 	m, c := s.member, s.config
@@ -120,7 +120,7 @@ func (s *State) Run(ctx context.Context) {
 		all.Go(func() { s.shareTickets(ctx, m.Node, c.Tickets) })
 	}
 	if m.sharesCertificates() {
-		all.Go(func() { s.followAnswers(ctx, m.Node) })
+		all.Go(func() { s.watchAnswers(ctx, m.Node) })
 		all.Go(func() { s.shareCertificates(ctx, m.Node) })
 	}
 	all.Wait()

@@ -17,37 +17,40 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
+// Edges derive the keys of TLS session tickets from shared secrets, so that a client can resume at any edge. Each 12-hour period has its
+// own secret.
+
 const (
-	secretInterval = time.Minute      // between two looks for missing secrets
-	meetTimeout    = 10 * time.Second // for other members that may have the secrets already
-	secretAhead    = 6 * time.Hour    // how early the secret of the next period is made, so that all edges get it in time
+	secretCheckInterval = time.Minute
+	peerWaitTimeout     = 10 * time.Second // How long to wait for other members, which may already have a secret or a certificate.
+	secretAhead         = 6 * time.Hour    // How early the secret of the next period is made, so that all edges get it in time.
 )
 
 // TicketSecrets returns the secrets that listeners derive the keys of session tickets from. The state keeps them up to date.
 func (s *State) TicketSecrets() *certs.SharedSecrets { return &s.secrets }
 
-// shareTickets uses the secrets that members share. If one is missing and needed, it makes it.
-func (s *State) shareTickets(ctx context.Context, node *gossip.Node, needed bool) {
+// shareTickets keeps s.secrets up to date until ctx ends. If a listener of this edge uses the secrets, it also creates missing ones.
+func (s *State) shareTickets(ctx context.Context, node *gossip.Node, listenerUsesSecrets bool) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() {
-		follow(ctx, node.Records(), KindTickets, func(list []records.Record) { s.secrets.Set(decodeSecrets(list)) })
+		watchRecords(ctx, node.Records(), KindTickets, func(list []records.Record) { s.secrets.Set(decodeSecrets(list)) })
 	})
-	if !needed {
+	if !listenerUsesSecrets {
 		return
 	}
 	select {
 	case <-ctx.Done():
 	case <-node.Joined():
-	case <-time.After(meetTimeout):
+	case <-time.After(peerWaitTimeout):
 	}
 	for ctx.Err() == nil {
-		for _, period := range missingSecrets(applying(node.Records(), KindTickets), time.Now()) {
+		for _, period := range missingSecrets(activeRecords(node.Records(), KindTickets), time.Now()) {
 			if err := makeSecret(node, period, time.Now()); err != nil {
 				s.options.Log.Warn("cannot share the session ticket secret with other edges", "error", err)
 			}
 		}
-		beat.Sleep(ctx, secretInterval/2+mathrand.N(secretInterval)) // edges that start together do not look at the same time
+		beat.Sleep(ctx, secretCheckInterval/2+mathrand.N(secretCheckInterval)) // The jitter separates edges that start together.
 	}
 }
 
@@ -67,18 +70,19 @@ func missingSecrets(list []records.Record, now time.Time) (missing []int64) {
 	return missing
 }
 
-// makeSecret shares a new secret. Its key contains the member's name: if two members make one for the same period, neither replaces the
-// other, and tickets of both stay readable.
+// makeSecret publishes a new secret. The record's key contains the member's name: if two members make a secret for the same period,
+// neither replaces the other, and the tickets of both can be decrypted.
 func makeSecret(node *gossip.Node, period int64, now time.Time) error {
 	secret := make([]byte, 32)
-	rand.Read(secret)                                    // never fails: see crypto/rand
-	ends := certs.PeriodStart(period + 3).Add(time.Hour) // two more periods read with it; the hour is for clocks that are behind
-	_, err := writeSecret(node.Records(), KindTickets, strconv.FormatInt(period, 10)+" "+node.Name(), secret, ends.Sub(now))
+	rand.Read(secret) // This never fails; see crypto/rand.
+	// The secret still decrypts tickets for two periods after its own. The extra hour is for clocks that are behind.
+	expires := certs.PeriodStart(period + 3).Add(time.Hour)
+	_, err := writeSecret(node.Records(), KindTickets, strconv.FormatInt(period, 10)+" "+node.Name(), secret, expires.Sub(now))
 	return err
 }
 
-// decodeSecrets returns the secrets in the same order on every edge. The first of a period writes tickets: it is the oldest, which most
-// edges have.
+// decodeSecrets returns the secrets oldest first, in the same order on every edge. If a period has several secrets, the first encrypts new
+// tickets. The oldest suits that best, because most edges have it.
 func decodeSecrets(list []records.Record) []certs.SharedSecret {
 	list = slices.Clone(list)
 	slices.SortFunc(list, func(a, b records.Record) int {

@@ -60,7 +60,7 @@ func TestUnencryptedSecretsAreNotUsed(t *testing.T) {
 		t.Error("an unencrypted secret is used")
 	}
 	var accepted certs.SharedSecrets
-	accepted.Set(decodeSecrets(applying(e.node.Records(), KindTickets)))
+	accepted.Set(decodeSecrets(activeRecords(e.node.Records(), KindTickets)))
 	if !resumesAtAnotherEdge(t, &accepted) {
 		t.Error("the secret is unusable, so this test proves nothing")
 	}
