@@ -8,20 +8,20 @@ import (
 )
 
 const (
-	// minFailures is how many requests or calls must fail before their share is judged.
+	// minFailures is how many requests or calls must fail before their failure rate counts.
 	minFailures = 10
-	// minReconnecting is how many client ids must reconnect often. Every fleet has a few bad devices.
+	// minReconnecting is how many client ids must reconnect often before that is a problem. Every fleet has a few bad devices.
 	minReconnecting = 10
 )
 
-// clients has the rules for listeners and their clients.
-func (f *finder) clients() {
+// checkClients has the rules for listeners and their clients.
+func (f *finder) checkClients() {
 	connected := 0
 	for _, l := range f.Listeners {
 		connected += max(served(&l)-l.ActiveGRPC, 0)
-		f.listenerLimits(&l)
-		f.waitingClients(&l)
-		f.requests(&l)
+		f.checkListenerLimits(&l)
+		f.checkWaitingClients(&l)
+		f.checkRequests(&l)
 	}
 	if significant(f.Reconnecting, connected, minReconnecting) {
 		f.add(problem.ClientsReconnecting, "edge", "%s client ids reconnect unusually often", numtext.Grouped(f.Reconnecting))
@@ -31,10 +31,10 @@ func (f *finder) clients() {
 // served returns the number of connections that have finished their setup.
 func served(l *admin.Listener) int { return max(l.Active-l.HalfOpen-l.Waiting, 0) }
 
-// listenerLimits reports a listener that is full, that cannot accept connections, or that is nearly full.
-func (f *finder) listenerLimits(l *admin.Listener) {
+// checkListenerLimits reports a listener that is full, that cannot accept connections, or that is nearly full.
+func (f *finder) checkListenerLimits(l *admin.Listener) {
 	subject := problem.ListenerSubject(l.Name)
-	admitted := l.Active - l.WaitingPlace // Connections that wait for max_connections do not count towards it.
+	admitted := l.Active - l.WaitingPlace // WaitingPlace counts the connections that wait for a free slot under max_connections.
 	isFull := l.MaxConnections > 0 && admitted >= l.MaxConnections
 	acceptFails := f.trends.increase(subject, "accept errors", l.AcceptErrors) > 0
 	switch {
@@ -43,12 +43,12 @@ func (f *finder) listenerLimits(l *admin.Listener) {
 	case acceptFails:
 		f.add(problem.AtLimit, subject, "%s cannot accept connections, probably for lack of open files", subject)
 	default:
-		f.limit(subject, "max_connections of "+subject, int64(admitted), int64(l.MaxConnections))
+		f.checkLimit(subject, "max_connections of "+subject, int64(admitted), int64(l.MaxConnections))
 	}
 }
 
-// waitingClients reports a listener whose clients wait because of connect_rate or tls.full_handshakes.
-func (f *finder) waitingClients(l *admin.Listener) {
+// checkWaitingClients reports a listener whose clients wait because of connect_rate or tls.full_handshakes.
+func (f *finder) checkWaitingClients(l *admin.Listener) {
 	waitingForRate := l.Waiting - l.WaitingPlace
 	if waitingForRate <= 0 {
 		return
@@ -57,8 +57,8 @@ func (f *finder) waitingClients(l *admin.Listener) {
 	f.add(problem.ClientsWaiting, subject, "clients connect to %s faster than its rates allow, and %s wait", subject, numtext.Grouped(waitingForRate))
 }
 
-// requests reports a listener on which most of the recent HTTP requests have failed.
-func (f *finder) requests(l *admin.Listener) {
+// checkRequests reports a listener on which most of the recent HTTP requests have failed.
+func (f *finder) checkRequests(l *admin.Listener) {
 	subject := problem.ListenerSubject(l.Name)
 	var total uint64
 	for _, n := range l.Requests {
@@ -75,7 +75,7 @@ func (f *finder) requests(l *admin.Listener) {
 // mostFail reports whether more than half of the requests or calls have failed, and there are enough failures to judge.
 func mostFail(failed, all uint64) bool { return failed >= minFailures && 2*failed > all }
 
-// significant reports whether n reaches a minimum, and also reaches 1 % of all or 100.
+// significant reports whether n is at least minimum, and also reaches 100 or 1 % of all, whichever is smaller.
 func significant(n, all, minimum int) bool {
 	onePercent := all / 100
 	return n >= minimum && n >= min(onePercent, 100)

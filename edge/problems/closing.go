@@ -9,11 +9,11 @@ import (
 )
 
 // adviseIfClosing replaces the remedy of the latest problem if a broker is down because it closes new connections. The usual remedies
-// point to the network, although this one is reachable.
+// point to the network, although this broker is reachable.
 func (f *finder) adviseIfClosing(u *admin.Upstream, e *admin.Endpoint) {
 	mayBeBroker := u.Protocol != "grpc" && u.Protocol != "http"
 	if mayBeBroker && e.State == admin.Down && describesClose(e.Cause) {
-		f.advise("check the server's log and limits: EMQX closes new connections at its max_connections or max_conn_rate, while it starts, " +
+		f.setRemedy("check the server's log and limits: EMQX closes new connections at its max_connections or max_conn_rate, while it starts, " +
 			"and if the port or send_proxy is wrong")
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-// silenceDrained removes the problems of endpoints and nodes that are out of service on purpose. They are being stopped, changed or started.
-func (f *finder) silenceDrained() {
+// ignoreDrained removes the problems of endpoints and nodes that are out of service on purpose. They are being stopped, changed or started.
+func (f *finder) ignoreDrained() {
 	drained := f.drainedSubjects()
 	f.found = slices.DeleteFunc(f.found, func(p problem.Problem) bool { return drained[p.Subject] })
 }
@@ -27,7 +27,7 @@ func (f *finder) drainedSubjects() map[string]bool {
 		for _, e := range u.Endpoints {
 			include(subjectOf(&u, &e), e.IsDrained())
 			include(problem.NodeSubject(cmp.Or(e.Node, e.Address), u.Name), e.IsDrained())
-			// The problems of a node's hooks have the name by which it calls them, and the upstream of the hook servers.
+			// A hook problem has another subject: the EMQX node name from the node's hook calls, with the upstream of the hook servers.
 			for _, name := range f.EMQXNodes[[2]string{u.Name, e.Address}] {
 				for _, hooks := range f.Upstreams {
 					include(problem.NodeSubject(name, hooks.Name), e.IsDrained())

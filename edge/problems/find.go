@@ -24,7 +24,7 @@ type Facts struct {
 	Stopping     bool
 	Shortage     string                         // Why the process accepts no connections for lack of memory or files, or "".
 	Logins       map[string]logins.Report       // By listener.
-	EMQXNodes    map[[2]string][]string         // The names by which nodes call hooks, by upstream and address of their endpoints.
+	EMQXNodes    map[[2]string][]string         // The EMQX node names in hook calls, by upstream and address of the nodes' endpoints.
 	WithoutHooks map[string][]hookgate.Withheld // By upstream, including what gossip reports.
 	// WrongPasswords says why each endpoint that has accepted a wrong password is withheld, by upstream and address.
 	WrongPasswords map[[2]string]string
@@ -32,9 +32,9 @@ type Facts struct {
 	OtherCalls     map[string]exhook.OtherCalls // By upstream.
 	StalledCalls   map[string]bool              // By upstream; see [exhook.Status].Stalled.
 	Ports          map[string]*ports.Set        // By upstream.
-	Stalls         uint64                       // Of the event loops, in total.
+	Stalls         uint64                       // How often the event loops have stalled, in total.
 	Panics         panics.History
-	LostLogLines   uint64 // Of the program's log, in total.
+	LostLogLines   uint64 // How many lines the program's log has lost, in total.
 }
 
 // finder collects the problems of one moment.
@@ -50,22 +50,22 @@ type finder struct {
 func find(facts Facts, t *trends, j *logins.Judge, now time.Time) []problem.Problem {
 	t.advance(now)
 	f := &finder{Facts: facts, trends: t, judge: j, now: now, found: slices.Clone(facts.Reported)}
-	f.process()
-	f.discovery()
-	f.idleAgent()
-	f.certificates()
+	f.checkProcess()
+	f.checkDiscovery()
+	f.checkIdleAgent()
+	f.checkCertificates()
 	f.advisePostponed()
-	f.clients()
-	f.logins()
-	f.upstreams()
-	f.silenceDrained()
-	f.nameNodes()
-	f.readiness()
+	f.checkClients()
+	f.checkLogins()
+	f.checkUpstreams()
+	f.ignoreDrained()
+	f.fillNodeNames()
+	f.checkReadiness()
 	return f.found
 }
 
-// nameNodes adds the node to the problems of endpoints and nodes, so that their events can begin with it.
-func (f *finder) nameNodes() {
+// fillNodeNames sets Node in the problems of endpoints and nodes, so that their events can begin with that name.
+func (f *finder) fillNodeNames() {
 	if len(f.found) == 0 {
 		return
 	}
@@ -80,8 +80,8 @@ func (f *finder) nameNodes() {
 	}
 }
 
-// readiness reports an edge that is not ready, unless a more specific problem explains that. It must be the last rule.
-func (f *finder) readiness() {
+// checkReadiness reports an edge that is not ready, unless a more specific problem explains that. It must be the last rule.
+func (f *finder) checkReadiness() {
 	if f.Ready || f.Stopping {
 		return
 	}
@@ -95,14 +95,14 @@ func (f *finder) add(kind problem.Kind, subject, format string, args ...any) {
 	f.found = append(f.found, problem.New(kind, subject, fmt.Sprintf(format, args...)))
 }
 
-// advise replaces the remedy of the problem that was added last, unless the new one is empty.
-func (f *finder) advise(remedy string) {
+// setRemedy replaces the remedy of the problem that was added last, unless remedy is empty.
+func (f *finder) setRemedy(remedy string) {
 	last := &f.found[len(f.found)-1]
 	*last = last.WithRemedy(remedy)
 }
 
-// share gives the problem that was added last the cause by which it is shown together with others.
-func (f *finder) share(name, cause string) {
+// groupByCause labels the problem that was added last, so that views can merge problems with the same cause into "name1, name2: cause".
+func (f *finder) groupByCause(name, cause string) {
 	last := &f.found[len(f.found)-1]
 	*last = last.WithCause(name, cause)
 }
@@ -113,8 +113,8 @@ const nearPercent = 80
 // isNearLimit reports whether at least nearPercent of a limit are in use. A limit of 0 means none.
 func isNearLimit(used, limit int64) bool { return limit > 0 && 100*used >= nearPercent*limit }
 
-// limit reports something whose use is near its limit.
-func (f *finder) limit(subject, what string, used, limit int64) {
+// checkLimit reports something whose use is near its limit.
+func (f *finder) checkLimit(subject, what string, used, limit int64) {
 	if isNearLimit(used, limit) {
 		f.add(problem.NearLimit, subject, "%s: %d %% of the limit are in use", what, 100*used/limit)
 	}

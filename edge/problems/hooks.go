@@ -14,51 +14,56 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-// minLost is how many calls must be lost. A hook server that stops normally may lose the one that it is handling.
-const minLost = 3
+// minLostCalls is how many calls must be lost before that is a problem. A hook server that stops normally may lose the call in progress.
+const minLostCalls = 3
 
-// Shorter waits are normal for hook servers that keep up.
+// Shorter waits are normal for hook servers that keep up. minNotificationWait is for the calls that mqedge acknowledges before delivery.
 const (
 	minCallWait         = 100 * time.Millisecond
-	minNotificationWait = 3 * time.Second // It is longer than the retries of a notification that fails by itself.
+	minNotificationWait = 3 * time.Second // Outlasts the retries of a single failing notification.
 )
 
-// hooks has the rules for ExHook.
-func (f *finder) hooks(u *admin.Upstream) {
+// checkHooks has the rules for hooks: the gRPC calls that EMQX makes through ExHook, for example to check a password. A node that has
+// failed to load its hooks keeps running, and may accept every client.
+//
+// The status and the dashboard show groupByCause's texts after a list of names: "node1, node2: running without their hooks".
+func (f *finder) checkHooks(u *admin.Upstream) {
 	for _, n := range u.UnmatchedNodes {
 		f.add(problem.NodeUnmatched, problem.NodeSubject(n.Node, u.Name),
 			"EMQX node %s lacks its hooks, and cannot be matched to an endpoint of upstream %s: %s", n.Node, u.Name, n.Reason)
-		f.share(n.Node, "without their hooks and not matched to an endpoint of upstream "+u.Name+": "+n.Reason)
-		f.advise(n.Remedy)
+		f.groupByCause(n.Node, "without their hooks and not matched to an endpoint of upstream "+u.Name+": "+n.Reason)
+		f.setRemedy(n.Remedy)
 	}
-	f.withheldNodes(u)
-	f.wrongPasswords(u)
+	f.checkWithheldNodes(u)
+	f.checkWrongPasswords(u)
 	if u.ExHook == nil {
 		return
 	}
-	f.unusedHooks(u)
-	f.hooksOfNodes(u)
-	f.unservedHooks(u)
-	f.waitingCalls(u)
+	f.checkUnusedHooks(u)
+	f.checkNodeHooks(u)
+	f.checkUnservedHooks(u)
+	f.checkWaitingCalls(u)
 	for _, h := range u.ExHook.Hooks {
-		f.calls(u, &h)
+		f.checkHookCalls(u, &h)
 	}
 }
 
-// withheldNodes reports the nodes whose missing hooks another member has seen. Operators watch their edges more closely than their agents.
-func (f *finder) withheldNodes(u *admin.Upstream) {
+// checkWithheldNodes reports the nodes whose missing hooks another gossip member has seen, such as the agent on the node's host. The edge
+// repeats that finding, because operators watch their edges more closely than their agents.
+func (f *finder) checkWithheldNodes(u *admin.Upstream) {
 	for _, n := range f.WithoutHooks[u.Name] {
 		if f.seesMissingHooks(n.Node) {
-			continue // hooksOfNodes reports it, with more detail.
+			continue // checkNodeHooks reports it, with more detail.
 		}
 		f.add(problem.HooksMissing, problem.NodeSubject(n.Node, u.Name),
 			"%s, and may accept every client that reaches it in upstream %s", n.Reason, u.Name)
-		f.share(n.Node, "running without their hooks, so they may accept every client that reaches them in upstream "+u.Name)
+		f.groupByCause(n.Node, "running without their hooks, so they may accept every client that reaches them in upstream "+u.Name)
 	}
 }
 
-// wrongPasswords reports the endpoints that have failed the password challenge, unless the missing hooks of their node are reported already.
-func (f *finder) wrongPasswords(u *admin.Upstream) {
+// checkWrongPasswords reports the endpoints that have accepted a test login with a wrong password, unless their node is already reported
+// for its missing hooks.
+func (f *finder) checkWrongPasswords(u *admin.Upstream) {
 	isReported := func(node string) bool {
 		return f.seesMissingHooks(node) || slices.ContainsFunc(f.WithoutHooks[u.Name], func(n hookgate.Withheld) bool { return n.Node == node })
 	}
@@ -70,8 +75,8 @@ func (f *finder) wrongPasswords(u *admin.Upstream) {
 		}
 		f.add(problem.HooksMissing, subjectOf(u, &e),
 			"%s probably runs without its authentication hook: %s", nameOf(u, &e), reason)
-		f.share(e.Label(), "accepting a wrong password in upstream "+u.Name+", so they probably run without their authentication hook")
-		f.advise("make sure that the exhook is enabled and its url responds, and EMQX loads its hooks within auto_reconnect; " +
+		f.groupByCause(e.Label(), "accepting a wrong password in upstream "+u.Name+", so they probably run without their authentication hook")
+		f.setRemedy("make sure that the exhook is enabled and its url responds, and EMQX loads its hooks within auto_reconnect; " +
 			"to allow endpoints that accept everybody, set health.without_hooks to use")
 	}
 }
@@ -82,8 +87,8 @@ func (f *finder) seesMissingHooks(node string) bool {
 	return slices.ContainsFunc(f.Upstreams, func(u admin.Upstream) bool { return u.ExHook != nil && slices.ContainsFunc(u.ExHook.Nodes, isMissing) })
 }
 
-// waitingCalls reports the queues in which calls wait long. More hook servers help only if the present ones work.
-func (f *finder) waitingCalls(u *admin.Upstream) {
+// checkWaitingCalls reports the queues in which calls wait long. More hook servers help only if the present ones work.
+func (f *finder) checkWaitingCalls(u *admin.Upstream) {
 	var queues []string
 	failing := false
 	for _, q := range u.ExHook.Queues {
@@ -105,7 +110,7 @@ func (f *finder) waitingCalls(u *admin.Upstream) {
 		cause, remedy = "deliveries of notifications fail", "check the log of the hook servers and what they depend on, such as a database"
 	}
 	f.add(problem.ClientsWaiting, problem.UpstreamSubject(u.Name), "calls of upstream %s wait, and %s: %s", u.Name, cause, strings.Join(queues, ", "))
-	f.advise(remedy)
+	f.setRemedy(remedy)
 }
 
 func minWait(q exhook.QueueStatus) time.Duration {
@@ -119,8 +124,9 @@ func takesCalls(e admin.Endpoint) bool {
 	return e.Provider != nil && e.State == admin.Up
 }
 
-// unusedHooks reports hooks that no node has ever reached. Nothing else shows a wrong URL, because such a node serves its clients normally.
-func (f *finder) unusedHooks(u *admin.Upstream) {
+// checkUnusedHooks reports hook servers that no node has ever called. Nothing else reveals a wrong ExHook URL in EMQX, because such a node
+// serves its clients normally.
+func (f *finder) checkUnusedHooks(u *admin.Upstream) {
 	used := len(u.ExHook.Nodes) > 0 || f.HooksInUse[u.Name]
 	if !used && slices.ContainsFunc(f.Upstreams, hasServedDevices) {
 		f.add(problem.HooksUnused, problem.UpstreamSubject(u.Name),
@@ -135,59 +141,60 @@ func hasServedDevices(u admin.Upstream) bool {
 	return slices.ContainsFunc(u.Endpoints, func(e admin.Endpoint) bool { return e.Connections > 0 || e.ConnectsTotal > 0 })
 }
 
-// hooksOfNodes reports the EMQX nodes that do not call all hooks that the hook servers want.
-func (f *finder) hooksOfNodes(u *admin.Upstream) {
+// checkNodeHooks reports the EMQX nodes that do not call all hooks that the hook servers want.
+func (f *finder) checkNodeHooks(u *admin.Upstream) {
 	for _, n := range u.ExHook.Nodes {
 		name := cmp.Or(n.Node, "(unnamed)")
 		subject := problem.NodeSubject(name, u.Name)
 		switch n.Hooks {
 		case exhook.HooksMissing:
 			f.add(problem.HooksMissing, subject, "EMQX node %s runs without the hooks of upstream %s, and may accept every client: %s", name, u.Name, n.Reason)
-			f.share(name, "running without the hooks of upstream "+u.Name+", so they may accept every client: "+n.Reason)
+			f.groupByCause(name, "running without the hooks of upstream "+u.Name+", so they may accept every client: "+n.Reason)
 		case exhook.HooksPartial:
 			f.add(problem.HooksDiffer, subject, "EMQX node %s may not call all hooks of upstream %s: %s", name, u.Name, n.Reason)
-			f.share(name, "may not call all hooks of upstream "+u.Name+": "+n.Reason)
-			f.advise("start, correct or remove these hook servers; the status then shows whether the node lacks a hook")
+			f.groupByCause(name, "may not call all hooks of upstream "+u.Name+": "+n.Reason)
+			f.setRemedy("start, correct or remove these hook servers; the status then shows whether the node lacks a hook")
 		}
 	}
 	for _, d := range u.ExHook.Drift {
-		if len(d.Unknown) > 0 { // For the hooks that no server registers, see unservedHooks.
+		if len(d.Unknown) > 0 { // Registered by a server, but not loaded by the node. For the reverse, see checkUnservedHooks.
 			hooks := "these hooks of upstream " + u.Name + ": " + strings.Join(d.Unknown, ", ")
 			f.add(problem.HooksDiffer, problem.NodeSubject(d.Node, u.Name), "EMQX node %s does not call %s", d.Node, hooks)
-			f.share(d.Node, "not calling "+hooks)
+			f.groupByCause(d.Node, "not calling "+hooks)
 		}
 	}
 }
 
-// calls reports a hook if most of its recent calls have failed, or else if a significant part of them was dropped or has failed.
-func (f *finder) calls(u *admin.Upstream, h *exhook.HookStatus) {
+// checkHookCalls reports a hook if most of its recent calls have failed, or else if a significant part of them was dropped or has failed.
+func (f *finder) checkHookCalls(u *admin.Upstream, h *exhook.HookStatus) {
 	subject := problem.UpstreamSubject(u.Name) + " " + h.Name
 	all := f.trends.increase(subject, "calls", h.Calls)
-	// A fallback may also count as an error.
+	// One call may count both as a fallback response and as an error.
 	failed := max(f.trends.increase(subject, "fallbacks", h.Fallbacks), f.trends.increase(subject, "errors", h.Errors))
 	dropped := f.trends.increase(subject, "dropped", h.EarlyDropped)
-	if h.Name == "other" { // These are not calls of EMQX.
+	if h.Name == "other" { // Not hooks; see checkExpiredCalls.
 		return
 	}
 	switch {
 	case mostFail(failed, all):
 		f.add(problem.HookCallsFailing, subject, "most %s calls of upstream %s fail: %d of the latest %d", h.Name, u.Name, failed, all)
-	case significant(int(dropped), int(all), minLost):
+	case significant(int(dropped), int(all), minLostCalls):
 		f.add(problem.HookCallsLost, subject, "%d %s notifications of upstream %s were acknowledged to EMQX, but never delivered", dropped, h.Name, u.Name)
-	case significant(int(failed), int(all), minLost):
+	case significant(int(failed), int(all), minLostCalls):
 		f.add(problem.HookCallsLost, subject, "%d of the latest %d %s calls of upstream %s have failed", failed, all, h.Name, u.Name)
 	}
 }
 
-// expiredCalls reports calls that are not hooks and have waited in vain. Their other errors may be normal responses of their service.
-func (f *finder) expiredCalls(u *admin.Upstream) {
+// checkExpiredCalls reports gRPC calls other than hooks that have reached their deadline after being queued. Other errors of such calls are
+// not reported, because they may be normal responses of their service.
+func (f *finder) checkExpiredCalls(u *admin.Upstream) {
 	counts, found := f.OtherCalls[u.Name]
 	if !found {
 		return
 	}
 	subject := problem.UpstreamSubject(u.Name) + " other"
 	all, expired := f.trends.increase(subject, "ended", counts.Ended), f.trends.increase(subject, "expired", counts.Expired)
-	if !significant(int(expired), int(all), minLost) {
+	if !significant(int(expired), int(all), minLostCalls) {
 		return
 	}
 	kind := problem.HookCallsLost
@@ -195,5 +202,5 @@ func (f *finder) expiredCalls(u *admin.Upstream) {
 		kind = problem.HookCallsFailing
 	}
 	f.add(kind, subject, "%d of the latest %d calls of upstream %s have expired after waiting for a server", expired, all, u.Name)
-	f.advise("add servers; if they have idle threads, raise max_connections of their endpoints")
+	f.setRemedy("add servers; if they have idle threads, raise max_connections of their endpoints")
 }

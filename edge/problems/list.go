@@ -47,7 +47,7 @@ type identity struct {
 	subject string
 }
 
-func identityOf(p problem.Problem) identity { return identity{p.Kind, p.Subject} }
+func identityOf(p problem.Problem) identity { return identity{kind: p.Kind, subject: p.Subject} }
 
 // entry is a problem that the rules have found.
 type entry struct {
@@ -100,14 +100,14 @@ func (l *List) Restore(previous []problem.Problem) {
 	clear(l.entries)
 	for _, p := range previous {
 		e := &entry{Problem: p, listed: true}
-		if p.Kind.Delay() > 0 { // This process finds a problem without a delay at once.
+		if p.Kind.Delay() > 0 { // The other kinds need no grace period, because this process lists them as soon as it finds them.
 			e.keepUntil = time.Now().Add(inheritedFor)
 		}
 		l.entries[identityOf(p)] = e
 	}
 }
 
-// SaveLogins returns what is known of the fleet and its logins, so that an upgrade does not end a lockout.
+// SaveLogins returns the history of clients and their logins, so that a problem about failing logins survives an upgrade.
 func (l *List) SaveLogins() []logins.History {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -127,7 +127,7 @@ func (l *List) update() {
 	defer l.mu.Unlock()
 	now := time.Now()
 	gone := maps.Clone(l.entries)
-	var pending []problem.Kind // Of the problems that are found, but not listed yet.
+	var pending []problem.Kind // The kinds of the problems that are found, but not listed yet.
 	for _, p := range find(l.o.Facts(now), &l.trends, &l.judge, now) {
 		delete(gone, identityOf(p))
 		e := l.confirm(p, now)
@@ -175,8 +175,8 @@ func (l *List) logOf(p problem.Problem) *slog.Logger {
 	return l.o.Log.With("node", p.Node)
 }
 
-// lingers reports whether a problem stays although the rules no longer find it. One of the previous process stays until this process
-// could have confirmed it. A listed one stays while a problem that may replace it waits for its delay, so that the list has no gap.
+// lingers reports whether a problem stays although the rules no longer find it. An inherited problem stays until this process
+// could have confirmed it. A listed problem stays while one that may replace it waits for its delay, so that the list has no gap.
 func (e *entry) lingers(pending []problem.Kind, now time.Time) bool {
 	if now.Before(e.keepUntil) {
 		return true

@@ -10,15 +10,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// logins reports the listeners, upstreams and endpoints at which most logins fail.
-func (f *finder) logins() {
-	for _, h := range f.judge.Update(f.Logins, f.connected(), f.now) {
+// checkLogins reports the listeners, upstreams and endpoints at which most logins fail.
+func (f *finder) checkLogins() {
+	for _, h := range f.judge.Update(f.Logins, f.connectionCounts(), f.now) {
 		subject, name := f.namesOf(h.Subject)
 		kind := kindOf(h)
 		f.add(kind, subject, "most logins at %s fail, and %s: %s; the most common reason is %s: %s",
 			name, describeFleet(h), describeFailing(h), h.Cause.Reason, h.Cause.What)
 		if prefersRemedyOfCause(kind, h.Cause) {
-			f.advise(h.Cause.Remedy)
+			f.setRemedy(h.Cause.Remedy)
 		}
 	}
 }
@@ -29,8 +29,8 @@ func prefersRemedyOfCause(kind problem.Kind, cause logins.Failure) bool {
 	return kind != problem.EndpointLoginsFailing && !refused.PointsToStatus(cause.Remedy)
 }
 
-// connected returns the connections of everything that should serve clients.
-func (f *finder) connected() map[logins.Subject]int {
+// connectionCounts returns the number of connections of each listener, upstream and endpoint in service.
+func (f *finder) connectionCounts() map[logins.Subject]int {
 	all := make(map[logins.Subject]int)
 	for _, l := range f.Listeners {
 		all[logins.Subject{Listener: l.Name}] = served(&l)
@@ -59,7 +59,7 @@ func (f *finder) namesOf(s logins.Subject) (subject, name string) {
 	return subjectOf(u, &e), nameOf(u, &e)
 }
 
-// kindOf returns a critical kind for a subject that has lost its fleet, and otherwise a warning.
+// kindOf returns a critical kind for a lockout, in which most logins fail and the usual clients are missing, and otherwise a warning.
 func kindOf(h logins.History) problem.Kind {
 	switch {
 	case h.Level != logins.LockedOut:

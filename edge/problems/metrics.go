@@ -11,7 +11,8 @@ var problemsDesc = prometheus.NewDesc("mqedge_problems", "Problems that need an 
 // Describe implements [prometheus.Collector].
 func (l *List) Describe(out chan<- *prometheus.Desc) { out <- problemsDesc }
 
-// Collect implements [prometheus.Collector]. It exports every kind, so that no series means an edge without the list.
+// Collect implements [prometheus.Collector]. It also exports counts of 0, so that a missing series reveals an mqedge that is too old to
+// have this metric.
 func (l *List) Collect(out chan<- prometheus.Metric) {
 	counts := make(map[problem.Kind]float64)
 	for _, p := range l.Latest() {

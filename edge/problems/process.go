@@ -17,16 +17,16 @@ const (
 	failedUpgradeFor = time.Hour
 	// panicFor is how long a recovered panic is a problem. It is over at once, but somebody has to see it.
 	panicFor = time.Hour
-	// minStalls is how often event loops must stall. A single pause of the host is only logged.
+	// minStalls is how often event loops must stall before that is a problem. A single pause of the host is only logged.
 	minStalls = 3
 )
 
-// process has the rules for the process itself.
-func (f *finder) process() {
+// checkProcess has the rules for the process itself.
+func (f *finder) checkProcess() {
 	if f.Stopping {
 		f.add(problem.Stopping, "edge", "the process is stopping, and reports that it is not ready")
 	}
-	f.resources()
+	f.checkResources()
 	if n := f.trends.increase("edge", "stalls", f.Stalls); n >= minStalls {
 		f.add(problem.RelayStalled, "edge", "event loops were blocked %d times for more than a second, and relayed nothing meanwhile", n)
 	}
@@ -41,30 +41,30 @@ func (f *finder) process() {
 	if r := f.FailedReload; r != nil {
 		cause := strings.Join(r.Problems, "; ")
 		f.add(problem.ReloadFailed, "edge", "the latest reload failed, and the previous configuration is in force: %s", cause)
-		f.advise(remedyByRestart(cause))
+		f.setRemedy(remedyByRestart(cause))
 	}
 	if f.Upgrade != nil {
-		f.upgrade(f.Upgrade)
+		f.checkUpgrade(f.Upgrade)
 	}
 }
 
-// resources reports memory and open files that have run out, or else those that are near their limit.
-func (f *finder) resources() {
+// checkResources reports memory and open files that have run out, or else those that are near their limit.
+func (f *finder) checkResources() {
 	if f.Shortage != "" {
 		f.add(problem.AtLimit, "edge", "the edge accepts no new clients: %s", f.Shortage)
 		return
 	}
-	f.limit("edge memory", "memory", int64(f.Limits.Memory), int64(f.Limits.MemoryLimit))
-	f.limit("edge open files", "open files", int64(f.Limits.Files), int64(f.Limits.FileLimit))
+	f.checkLimit("edge memory", "memory", int64(f.Limits.Memory), int64(f.Limits.MemoryLimit))
+	f.checkLimit("edge open files", "open files", int64(f.Limits.Files), int64(f.Limits.FileLimit))
 }
 
-// upgrade reports an upgrade that has failed recently, or whose previous process still has connections.
-func (f *finder) upgrade(r *upgrade.Report) {
+// checkUpgrade reports an upgrade that has failed recently, or whose previous process still has connections.
+func (f *finder) checkUpgrade(r *upgrade.Report) {
 	failedRecently := r.State == upgrade.Failed && f.now.Sub(r.At) < failedUpgradeFor
 	switch {
 	case failedRecently:
 		f.add(problem.UpgradeFailed, "edge", "the upgrade failed, and the previous version continues: %s", r.Error)
-		f.advise(remedyByRestart(r.Error))
+		f.setRemedy(remedyByRestart(r.Error))
 	case r.Draining > 0:
 		f.add(problem.UpgradeStuck, "edge", "the previous process still has %s after the upgrade", numtext.Count(r.Draining, "connection"))
 	}
@@ -89,8 +89,8 @@ func (f *finder) advisePostponed() {
 	}
 }
 
-// discovery has the rules for gossip and for what this process announces.
-func (f *finder) discovery() {
+// checkDiscovery has the rules for gossip and for what this process announces.
+func (f *finder) checkDiscovery() {
 	for _, m := range f.Members {
 		subject := "gossip member " + m.Host
 		switch {
@@ -98,16 +98,16 @@ func (f *finder) discovery() {
 		case m.Foreign:
 			f.add(problem.MemberUnreachable, subject,
 				"gossip member %s advertises the loopback address %s, but is not on this host, so its loopback endpoints are not used", m.Host, m.Addr)
-			f.advise("on the member's host, " + gossip.LoopbackRemedy)
-			f.share(m.Host, "gossip members that advertise another host's loopback address, whose loopback endpoints are not used")
+			f.setRemedy("on the member's host, " + gossip.LoopbackRemedy)
+			f.groupByCause(m.Host, "gossip members that advertise another host's loopback address, whose loopback endpoints are not used")
 		case m.NeverResponded:
 			f.add(problem.MemberUnreachable, subject, "gossip member %s has joined, but has never responded at its address %s", m.Host, m.Addr)
-			f.advise("if that host is running, it may be behind NAT: set its gossip.advertise to the address at which this host reaches it, " +
+			f.setRemedy("if that host is running, it may be behind NAT: set its gossip.advertise to the address at which this host reaches it, " +
 				"and open or forward its gossip port for TCP and UDP; " + problem.ForgetAdvice)
-			f.share(m.Host, "gossip members that have joined, but have never responded")
+			f.groupByCause(m.Host, "gossip members that have joined, but have never responded")
 		case !m.Alive:
 			f.add(problem.MemberUnreachable, subject, "gossip member %s (%s) is unreachable; its endpoints stay in use while they respond", m.Host, m.Addr)
-			f.share(m.Host, "unreachable gossip members, whose endpoints stay in use while they respond")
+			f.groupByCause(m.Host, "unreachable gossip members, whose endpoints stay in use while they respond")
 		}
 	}
 	if d := f.Announced.Docker; d != nil && d.Error != "" {
@@ -118,7 +118,7 @@ func (f *finder) discovery() {
 		switch a.State {
 		case "refused":
 			f.add(problem.DiscoveryFailing, subject, "%s of service %s cannot be announced: %s", a.Address, a.Service, a.Reason)
-			f.advise("correct the labels of the container, or gossip.announce")
+			f.setRemedy("correct the labels of the container, or gossip.announce")
 		case "down":
 			name := strings.TrimSpace(cmp.Or(a.Node, a.Container) + " " + a.Address)
 			f.add(problem.EndpointDown, subject, "%s of service %s is announced as down: %s", name, a.Service, a.Reason)
@@ -126,8 +126,8 @@ func (f *finder) discovery() {
 	}
 }
 
-// certificates has the rules for certificates that cannot be loaded or obtained. Their stores report the expiry.
-func (f *finder) certificates() {
+// checkCertificates reports certificates that cannot be loaded or obtained. The certificate stores report expiry themselves.
+func (f *finder) checkCertificates() {
 	for _, c := range f.Certificates {
 		if c.Error == "" {
 			continue
@@ -138,12 +138,12 @@ func (f *finder) certificates() {
 		switch {
 		case fromFiles:
 			f.add(problem.FileUnusable, subject, "the changed TLS files of %s cannot be used, so the previous ones stay in use: %s", strings.Join(c.Listeners, ", "), c.Error)
-		case wasIssued:
+		case wasIssued: // Error begins with "not renewed: ".
 			f.add(problem.CertificateNotRenewed, subject, "the certificate for %s was %s", strings.Join(c.Names, ", "), c.Error)
-		case c.ACME.Error != "": // The first order has failed. While it only takes its time, there is no problem.
+		case c.ACME.Error != "": // The first order has failed. An order that is merely pending is no problem.
 			f.add(problem.CertificateUrgent, subject, "clients cannot connect to %s, unless tls.certificates has a file for them: %s",
 				strings.Join(c.Names, ", "), c.Error)
-			f.advise("remove the cause, then run mqedge reload to try again sooner")
+			f.setRemedy("remove the cause, then run mqedge reload to try again sooner")
 		}
 	}
 }

@@ -6,15 +6,15 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-// unservedHooks reports the listed deciding hooks that no hook server registers.
-func (f *finder) unservedHooks(u *admin.Upstream) {
+// checkUnservedHooks reports the hooks in the setting exhook.hooks that no hook server registers, if EMQX acts on their response.
+func (f *finder) checkUnservedHooks(u *admin.Upstream) {
 	for _, h := range u.ExHook.Unserved {
 		f.add(problem.HooksUnserved, problem.UpstreamSubject(u.Name)+" "+h.String(),
 			"exhook.hooks lists %s, which no hook server of upstream %s registers: %s", h, u.Name, harmOfUnserved(h))
 	}
 }
 
-// harmOfUnserved says what a hook does to clients. Its calls get IGNORE, or fail while a server that may register it has not responded.
+// harmOfUnserved says how such a hook affects clients. Its calls get IGNORE, or fail while a server that may register it has not responded.
 func harmOfUnserved(h hook.Hook) string {
 	const whileAway = "while one hook server is away, "
 	switch h {

@@ -14,7 +14,7 @@ func TestAnUnservedHookIsReportedWithItsHarmAndItsRemedy(t *testing.T) {
 		hook.ClientAuthenticate: "refuse every login", hook.ClientAuthorize: "can be denied", hook.MessagePublish: "dropped",
 	} {
 		var f finder
-		f.unservedHooks(&admin.Upstream{Name: "hooks", ExHook: &exhook.Status{Unserved: []hook.Hook{h}}})
+		f.checkUnservedHooks(&admin.Upstream{Name: "hooks", ExHook: &exhook.Status{Unserved: []hook.Hook{h}}})
 		if len(f.found) != 1 {
 			t.Fatalf("problems for %v = %v, want one", h, f.found)
 		}

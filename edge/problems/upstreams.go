@@ -13,18 +13,19 @@ import (
 	"github.com/mqedge/mqedge/proxy/ports"
 )
 
-// An endpoint is slow if its median response takes slowSeconds, or slowerSeconds and slowerFactor times as long as at the others.
+// An endpoint is slow if its median response takes at least slowSeconds. It is also slow if it is an outlier: it takes outlierFactor times
+// as long as is usual in its upstream, and at least minOutlierSeconds.
 const (
-	slowSeconds   = 1.0
-	slowerSeconds = 0.25
-	slowerFactor  = 10
+	slowSeconds       = 1.0
+	minOutlierSeconds = 0.25
+	outlierFactor     = 10
 )
 
 // busyTooLong is how long an endpoint may limit its new connections, as in a short storm, before that is a problem.
 const busyTooLong = 30 * time.Second
 
-// upstreams has the rules for endpoints.
-func (f *finder) upstreams() {
+// checkUpstreams has the rules for endpoints.
+func (f *finder) checkUpstreams() {
 	for _, u := range f.Upstreams {
 		hasNoListener := u.Removed || u.Protocol == ""
 		if hasNoListener {
@@ -33,18 +34,18 @@ func (f *finder) upstreams() {
 		if u.DiscoveryError != "" {
 			f.add(problem.DiscoveryFailing, problem.UpstreamSubject(u.Name), "the pods of upstream %s cannot be watched in Kubernetes: %s", u.Name, u.DiscoveryError)
 		}
-		f.availability(&u)
-		f.stalledCalls(&u)
-		f.slowness(&u)
-		f.sourcePorts(&u)
-		f.hooks(&u)
-		f.expiredCalls(&u)
+		f.checkAvailability(&u)
+		f.checkStalledCalls(&u)
+		f.checkSlowness(&u)
+		f.checkSourcePorts(&u)
+		f.checkHooks(&u)
+		f.checkExpiredCalls(&u)
 	}
-	f.pausedEvictions()
+	f.checkPausedEvictions()
 }
 
-// pausedEvictions reports the drains and other moves of clients that cannot continue.
-func (f *finder) pausedEvictions() {
+// checkPausedEvictions reports the drains and other moves of clients that cannot continue.
+func (f *finder) checkPausedEvictions() {
 	for _, e := range f.Drains.Evictions {
 		if e.Paused == "" {
 			continue
@@ -56,7 +57,7 @@ func (f *finder) pausedEvictions() {
 		}
 		f.add(problem.DrainPaused, problem.UpstreamSubject(e.Upstream)+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", name, e.Reason, e.Left, e.Paused)
 		if advice := e.Advice(); len(advice) > 0 {
-			f.advise("remove the cause, and it continues by itself; " + strings.Join(advice, "; "))
+			f.setRemedy("remove the cause, and it continues by itself; " + strings.Join(advice, "; "))
 		}
 	}
 }
@@ -82,19 +83,19 @@ func isFull(e admin.Endpoint) bool {
 	return e.MaxConnections > 0 && e.Connections >= int64(e.MaxConnections)
 }
 
-// stalledCalls reports a gRPC upstream whose calls wait for a turn that does not come.
-func (f *finder) stalledCalls(u *admin.Upstream) {
+// checkStalledCalls reports a gRPC upstream whose queued calls are stuck.
+func (f *finder) checkStalledCalls(u *admin.Upstream) {
 	hasFullServer := slices.ContainsFunc(u.Endpoints, func(e admin.Endpoint) bool { return e.State.InService() && isFull(e) })
 	if !hasFullServer || !f.StalledCalls[u.Name] {
 		return
 	}
 	subject := problem.UpstreamSubject(u.Name)
 	f.add(problem.NoEndpoint, subject, "no endpoint of %s can take calls: open calls fill max_connections, and none has ended for %v", subject, exhook.StallTime)
-	f.advise("raise max_connections of its endpoints, which also counts long-lived streams, or restart servers that hang")
+	f.setRemedy("raise max_connections of its endpoints, which also counts long-lived streams, or restart servers that hang")
 }
 
-// availability reports each endpoint that is down, busy or nearly full, and an upstream that has no usable endpoint.
-func (f *finder) availability(u *admin.Upstream) {
+// checkAvailability reports each endpoint that is down, busy or nearly full, and an upstream that has no usable endpoint.
+func (f *finder) checkAvailability(u *admin.Upstream) {
 	subject := problem.UpstreamSubject(u.Name)
 	if len(u.Endpoints) == 0 {
 		f.add(problem.NoEndpoint, subject, "%s has no endpoints", subject)
@@ -104,13 +105,13 @@ func (f *finder) availability(u *admin.Upstream) {
 	for _, node := range u.Nodes() {
 		for _, e := range node {
 			if e.State == admin.Down {
-				f.endpointDown(u, node, &e)
+				f.addEndpointDown(u, node, &e)
 			}
 			if e.State.InService() && e.BusyFor >= busyTooLong {
 				f.add(problem.EndpointBusy, subjectOf(u, &e), "%s keeps closing new connections without a response, and accepts only some", nameOf(u, &e))
 			}
 			if !hasHookServers {
-				f.limit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
+				f.checkLimit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
 			}
 		}
 	}
@@ -126,27 +127,29 @@ func (f *finder) availability(u *admin.Upstream) {
 	}
 }
 
-// endpointDown reports an endpoint of a node. If the whole node is down, a list of names needs only that of the node.
-func (f *finder) endpointDown(u *admin.Upstream, node admin.Node, e *admin.Endpoint) {
+// addEndpointDown reports an endpoint that is down. Views merge problems with the same cause into a list of names. If the whole node is
+// down, that list shows the node's name instead of each endpoint.
+func (f *finder) addEndpointDown(u *admin.Upstream, node admin.Node, e *admin.Endpoint) {
 	f.add(problem.EndpointDown, subjectOf(u, e), "%s is down: %s", nameOf(u, e), e.Reason)
 	name := e.Label()
 	if node.Name() != "" && node.IsUniform() {
 		name = node.Name()
 	}
-	f.share(name, "down in upstream "+u.Name+": "+cmp.Or(e.Cause, e.Reason))
+	f.groupByCause(name, "down in upstream "+u.Name+": "+cmp.Or(e.Cause, e.Reason))
 	f.adviseIfClosing(u, e)
 	if e.Contact.NeverReached && e.Provider == nil {
-		f.advise("check the address, the server and the network, since no connection has succeeded yet; drain what is not meant to run yet")
+		f.setRemedy("check the address, the server and the network, since no connection has succeeded yet; drain what is not meant to run yet")
 	}
 	if e.Provider != nil && e.Provider.LacksService {
-		f.advise("correct its port, the route of a proxy in front of it, or exhook.call_as; remove the endpoint if it is not a hook server, " +
+		f.setRemedy("correct its port, the route of a proxy in front of it, or exhook.call_as; remove the endpoint if it is not a hook server, " +
 			"because calls of hooks that no other server registers fail until then")
 	}
 }
 
-// slowness reports the endpoints in service that respond slowly, or much more slowly than is usual in their upstream. A response time
-// counts only while new clients or calls confirm it. An endpoint whose logins hang is avoided, so for it the clients of all endpoints count.
-func (f *finder) slowness(u *admin.Upstream) {
+// checkSlowness reports the endpoints in service that respond slowly, or much more slowly than is usual in their upstream. A response time
+// counts only while new clients or calls confirm it. The balancer avoids an endpoint whose logins hang, so that endpoint may get no such
+// clients. New clients at any endpoint of the upstream then count instead.
+func (f *finder) checkSlowness(u *admin.Upstream) {
 	usual := usualResponseTime(u)
 	hasNewClients := func(e admin.Endpoint) bool {
 		_, count := e.Responses()
@@ -158,11 +161,11 @@ func (f *finder) slowness(u *admin.Upstream) {
 		if !confirmed || !e.State.InService() {
 			continue
 		}
-		slowerThanOthers := seconds >= slowerSeconds && seconds >= slowerFactor*usual
+		isOutlier := seconds >= minOutlierSeconds && seconds >= outlierFactor*usual
 		switch {
 		case e.LoginsHang:
 			f.add(problem.EndpointSlow, subjectOf(u, &e), "the latest logins at %s have waited %.1f s or longer for a response", nameOf(u, &e), seconds)
-		case slowerThanOthers:
+		case isOutlier:
 			f.add(problem.EndpointSlow, subjectOf(u, &e), "%s takes %.1f s to respond, and the others %.0f ms", nameOf(u, &e), seconds, 1000*usual)
 		case seconds >= slowSeconds:
 			f.add(problem.EndpointSlow, subjectOf(u, &e), "%s takes %.1f s to respond", nameOf(u, &e), seconds)
@@ -185,8 +188,8 @@ func usualResponseTime(u *admin.Upstream) float64 {
 	return times[(len(times)-1)/2]
 }
 
-// sourcePorts reports the pair of a source address and an endpoint that uses the most ports, if few are left.
-func (f *finder) sourcePorts(u *admin.Upstream) {
+// checkSourcePorts reports the pair of a source address and an endpoint that uses the most ports, if few are left.
+func (f *finder) checkSourcePorts(u *admin.Upstream) {
 	set := f.Ports[u.Name]
 	if set == nil {
 		return
@@ -203,6 +206,6 @@ func (f *finder) sourcePorts(u *admin.Upstream) {
 		return
 	}
 	what := fmt.Sprintf("source ports from %s to %s", busiest.Source, busiest.Endpoint)
-	f.limit(problem.UpstreamSubject(u.Name)+" source ports", what, used, limit)
-	f.advise("add source_addresses to the upstream")
+	f.checkLimit(problem.UpstreamSubject(u.Name)+" source ports", what, used, limit)
+	f.setRemedy("add source_addresses to the upstream")
 }
