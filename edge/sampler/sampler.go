@@ -27,30 +27,30 @@ import (
 type Snapshot struct {
 	Listeners map[string]Listener
 	Upstreams map[string]Upstream
-	Members   []gossip.Member // this process first; nil without gossip
+	Members   []gossip.Member // This process comes first. Nil without gossip.
 }
 
 // Listener is a listener in a [Snapshot].
 type Listener struct {
 	proxy.Stats
-	MQTT bool // messages are counted
+	MQTT bool // The listener counts MQTT messages.
 }
 
 // Upstream is an upstream in a [Snapshot].
 type Upstream struct {
 	Endpoints []admin.Endpoint
-	Calls     *exhook.Stats // nil unless it is for gRPC calls
+	Calls     *exhook.Stats // Nil unless the upstream gets gRPC calls.
 }
 
 // Sampler computes rates from consecutive snapshots.
 type Sampler struct {
-	journal   *journal.Journal
-	read      func() Snapshot
-	at        time.Time // of the last sample; zero before the first
-	listeners map[string]Listener
-	upstreams map[string]connectCounts
-	calls     map[string]callCounts
-	members   map[string]bool // that are alive; nil before the first sample
+	journal      *journal.Journal
+	read         func() Snapshot
+	lastSampleAt time.Time // Zero before the first sample.
+	listeners    map[string]Listener
+	upstreams    map[string]connectCounts
+	calls        map[string]callCounts
+	aliveMembers map[string]bool // Nil before the first sample.
 }
 
 type connectCounts struct{ connects, failures uint64 }
@@ -61,20 +61,20 @@ func New(j *journal.Journal, read func() Snapshot) *Sampler { return &Sampler{jo
 // Run takes samples until ctx ends.
 func (s *Sampler) Run(ctx context.Context) {
 	for {
-		s.take(time.Now())
+		s.takeSample(time.Now())
 		if !beat.Sleep(ctx, beat.Until(journal.SampleEvery)) {
 			return
 		}
 	}
 }
 
-// take adds one sample. The first has no rates.
-func (s *Sampler) take(now time.Time) {
+// takeSample adds one sample. The first has no rates.
+func (s *Sampler) takeSample(now time.Time) {
 	seconds := 0.0
-	if !s.at.IsZero() {
-		seconds = now.Sub(s.at).Seconds()
+	if !s.lastSampleAt.IsZero() {
+		seconds = now.Sub(s.lastSampleAt).Seconds()
 	}
-	s.at = now
+	s.lastSampleAt = now
 	snapshot := s.read()
 	sample := journal.Sample{Listeners: s.sampleListeners(snapshot.Listeners, now, seconds), Endpoints: sampleEndpoints(snapshot.Upstreams)}
 	sample.Upstreams, sample.Calls = s.sampleUpstreams(snapshot.Upstreams, seconds)
@@ -82,7 +82,7 @@ func (s *Sampler) take(now time.Time) {
 	s.compareMembers(snapshot.Members, now)
 }
 
-// rate returns the increase of a counter per second. A counter that has decreased was reset to zero.
+// rate returns the increase of a counter per second. A counter that has decreased was reset to zero. 0 seconds means no earlier sample.
 func rate(before, now uint64, seconds float64) float32 {
 	switch {
 	case seconds <= 0:
@@ -99,24 +99,24 @@ func (s *Sampler) sampleListeners(listeners map[string]Listener, now time.Time, 
 	out := make(map[string]journal.ListenerSample, len(listeners))
 	for name, l := range listeners {
 		was, known := before[name]
-		since := seconds
+		elapsed := seconds
 		if !known {
-			since = 0
+			elapsed = 0
 		}
 		sample := journal.ListenerSample{
 			Active:     float32(l.Active),
 			ActiveGRPC: float32(l.ActiveGRPC),
-			Accepted:   rate(was.Accepted, l.Accepted, since),
-			Served:     rate(was.Served, l.Served, since),
-			Refused:    rate(total(was.Refused), total(l.Refused), since),
-			BytesIn:    rate(was.BytesIn, l.BytesIn, since),
-			BytesOut:   rate(was.BytesOut, l.BytesOut, since),
+			Accepted:   rate(was.Accepted, l.Accepted, elapsed),
+			Served:     rate(was.Served, l.Served, elapsed),
+			Refused:    rate(total(was.Refused), total(l.Refused), elapsed),
+			BytesIn:    rate(was.BytesIn, l.BytesIn, elapsed),
+			BytesOut:   rate(was.BytesOut, l.BytesOut, elapsed),
 
 			MessagesIn: journal.Unknown, MessagesOut: journal.Unknown,
 		}
 		if l.MQTT {
-			sample.MessagesIn = rate(was.MessagesIn, l.MessagesIn, since)
-			sample.MessagesOut = rate(was.MessagesOut, l.MessagesOut, since)
+			sample.MessagesIn = rate(was.MessagesIn, l.MessagesIn, elapsed)
+			sample.MessagesOut = rate(was.MessagesOut, l.MessagesOut, elapsed)
 		}
 		out[name] = sample
 		s.addRefusals(name, was.Stats, l.Stats, now)
@@ -165,9 +165,9 @@ func (s *Sampler) sampleUpstreams(all map[string]Upstream, seconds float64) (ups
 		}
 		s.upstreams[name] = counts
 		was, known := before[name]
-		since := seconds
+		elapsed := seconds
 		if !known {
-			since = 0
+			elapsed = 0
 		}
 		median, slowest := journal.Unknown, journal.Unknown
 		if len(answers) > 0 {
@@ -176,15 +176,15 @@ func (s *Sampler) sampleUpstreams(all map[string]Upstream, seconds float64) (ups
 		}
 		upstreams[name] = journal.UpstreamSample{
 			Connections: float32(connections),
-			Connects:    rateOfSum(was.connects, counts.connects, since),
-			Failures:    rateOfSum(was.failures, counts.failures, since),
+			Connects:    rateOfSum(was.connects, counts.connects, elapsed),
+			Failures:    rateOfSum(was.failures, counts.failures, elapsed),
 			Answer:      median,
 			Slowest:     slowest,
 		}
 		if up.Calls != nil {
 			c := countCalls(up.Calls.Calls)
 			s.calls[name] = c
-			calls[name] = c.since(callsBefore[name], since)
+			calls[name] = c.sampleSince(callsBefore[name], elapsed)
 		}
 	}
 	return upstreams, calls
@@ -229,8 +229,8 @@ func countCalls(all []exhook.CallStats) callCounts {
 	return c
 }
 
-// since returns the sample for the calls after before.
-func (c callCounts) since(before callCounts, seconds float64) journal.CallSample {
+// sampleSince returns the sample for the calls after before.
+func (c callCounts) sampleSince(before callCounts, seconds float64) journal.CallSample {
 	if c.count < before.count {
 		before = callCounts{}
 	}
@@ -268,17 +268,17 @@ const maxNames = 5
 // compareMembers adds an event for members that joined. Members that leave are in the log already.
 func (s *Sampler) compareMembers(members []gossip.Member, now time.Time) {
 	if len(members) == 0 {
-		s.members = nil
+		s.aliveMembers = nil
 		return
 	}
-	before := s.members
-	s.members = make(map[string]bool)
+	before := s.aliveMembers
+	s.aliveMembers = make(map[string]bool)
 	var joined []string
 	for _, m := range members[1:] {
 		if !m.Alive {
 			continue
 		}
-		s.members[m.Name] = true
+		s.aliveMembers[m.Name] = true
 		if before != nil && !before[m.Name] {
 			joined = append(joined, m.Name)
 		}

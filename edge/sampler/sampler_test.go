@@ -25,7 +25,7 @@ func TestASampleHasRatesAndDurationsOfCalls(t *testing.T) {
 		{Code: codes.OK, Count: 109, Seconds: 5, Buckets: map[float64]uint64{.1: 108, 1: 109}},
 		{Code: codes.Unavailable, Count: 1, Seconds: 1, Buckets: map[float64]uint64{.1: 0, 1: 1}},
 	})
-	got := now.since(before, 2)
+	got := now.sampleSince(before, 2)
 	want := journal.CallSample{Rate: 50, Errors: .5, Mean: .05, P99: .55}
 	for _, pair := range [][2]float32{{got.Rate, want.Rate}, {got.Errors, want.Errors}, {got.Mean, want.Mean}, {got.P99, want.P99}} {
 		if math.Abs(float64(pair[0]-pair[1])) > 1e-4 {
@@ -33,7 +33,7 @@ func TestASampleHasRatesAndDurationsOfCalls(t *testing.T) {
 			break
 		}
 	}
-	if first := now.since(callCounts{}, 0); first.Rate == first.Rate {
+	if first := now.sampleSince(callCounts{}, 0); first.Rate == first.Rate {
 		t.Errorf("a rate without an interval: %v", first)
 	}
 }
@@ -47,7 +47,7 @@ func sample(snapshots ...Snapshot) *journal.Journal {
 		return next
 	})
 	for at := noon; len(snapshots) > 0; at = at.Add(journal.SampleEvery) {
-		s.take(at)
+		s.takeSample(at)
 	}
 	return j
 }
@@ -107,6 +107,6 @@ func TestJoiningMembersAreAnEvent(t *testing.T) {
 func BenchmarkSample(b *testing.B) {
 	s := New(journal.New(io.Discard), func() Snapshot { return Snapshot{} })
 	for i := range b.N {
-		s.take(noon.Add(time.Duration(i) * journal.SampleEvery))
+		s.takeSample(noon.Add(time.Duration(i) * journal.SampleEvery))
 	}
 }
