@@ -23,6 +23,8 @@ const (
 	writeInterval = 2 * time.Second // the minimum time between two writes in the background
 	// shortLived is the lifetime below which a changed record does not cause a write in the background. Health reports change all the time.
 	shortLived = time.Minute
+	// anyLifetime makes [File.write] save short-lived changes too.
+	anyLifetime = 0
 	// clockInterval is the time between two checks whether the clock has been set, which changes the times in the file.
 	clockInterval = time.Minute
 	// releaseTimeout is how long Save waits for the previous process to stop writing.
@@ -50,8 +52,8 @@ type Options struct {
 
 // File is the state file. It is safe for concurrent use.
 type File struct {
-	o                 Options
-	written, restored problem.Latest
+	o                    Options
+	writeErr, restoreErr problem.Latest
 
 	mu       sync.Mutex // held during a write
 	current  bool       // The file holds the store's records as of revision.
@@ -75,7 +77,7 @@ func (f *File) Load() {
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.unusable = true
-		f.restored.Set(err)
+		f.restoreErr.Set(err)
 		f.o.Log.Error("state file cannot be restored; check `mqedge status` and repeat the commands that are missing",
 			"file", f.o.Path, "kept_as", f.o.Path+unusableSuffix, "error", err)
 	}
@@ -105,7 +107,7 @@ func (f *File) Save() error {
 	err := errNotOwner
 	select {
 	case <-f.o.Released:
-		err = f.write(0)
+		err = f.write(anyLifetime)
 	case <-time.After(releaseTimeout):
 	}
 	if err != nil {
@@ -139,18 +141,20 @@ func (f *File) Run(ctx context.Context) {
 	}
 }
 
-// Problem returns why the file cannot be written or could not be restored, or nil. The operator ends the latter by removing the kept file.
+// Problem returns why the file cannot be written or could not be restored, or nil. A failed restore is reported until the operator removes
+// the file with unusableSuffix.
 func (f *File) Problem() error {
-	if err := f.written.Err(problem.StateNotSaved, "edge state_file", "the state file "+f.o.Path+" cannot be written, so a restart will forget commands such as drain"); err != nil {
+	notSaved := "the state file " + f.o.Path + " cannot be written, so a restart will forget commands such as drain"
+	if err := f.writeErr.Err(problem.StateNotSaved, "edge state_file", notSaved); err != nil {
 		return err
 	}
 	kept := f.o.Path + unusableSuffix
 	const effect = "the state file could not be restored, so commands such as drain may be missing"
-	unusable, found := errors.AsType[problem.Problem](f.restored.Err(problem.FileUnusable, "edge state_file", effect))
+	unusable, found := errors.AsType[problem.Problem](f.restoreErr.Err(problem.FileUnusable, "edge state_file", effect))
 	if !found {
 		return nil
 	}
-	if _, missing := os.Lstat(kept); missing != nil {
+	if _, err := os.Lstat(kept); err != nil {
 		return nil
 	}
 	return unusable.WithRemedy("repeat the commands that are missing, and then remove " + kept)
@@ -160,7 +164,7 @@ func (f *File) Problem() error {
 func (f *File) stop() {
 	select {
 	case <-f.o.Released:
-		f.report(f.write(0), nil)
+		f.report(f.write(anyLifetime), nil)
 	default:
 	}
 	f.mu.Lock()
@@ -176,7 +180,7 @@ func (f *File) report(err, previous error) error {
 	case err == nil && previous != nil:
 		f.o.Log.Info("state file can be written again", "file", f.o.Path)
 	}
-	return f.written.Set(err)
+	return f.writeErr.Set(err)
 }
 
 // write replaces the file, if the clock has been set, or if a record has changed that belongs in it and is remembered for longer than
@@ -201,7 +205,8 @@ func (f *File) write(minLifetime time.Duration) error {
 		}
 		f.unusable = false
 	}
-	if err := atomicfile.Write(f.o.Path, f.o.Store.Snapshot(now, false)); err != nil {
+	const withSecrets = false
+	if err := atomicfile.Write(f.o.Path, f.o.Store.Snapshot(now, withSecrets)); err != nil {
 		return withRemedy(err)
 	}
 	f.current, f.revision, f.savedAt = true, revision, now
