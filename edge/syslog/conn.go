@@ -22,9 +22,9 @@ const (
 // conn is a connection to a server. Syslog has no acknowledgements, so conn looks for other signs that a message would be lost.
 type conn struct {
 	net.Conn
-	stream  bool
-	untried bool        // UDP, and nothing was sent yet
-	release func() bool // from the context of dial
+	stream        bool
+	untriedUDP    bool        // Nothing has been sent yet.
+	stopAutoClose func() bool // Cancels the close that the end of dial's context would trigger.
 }
 
 // dial returns a connection that closes when ctx ends.
@@ -42,18 +42,18 @@ func dial(ctx context.Context, network, address string) (*conn, error) {
 		return nil, err
 	}
 	return &conn{
-		Conn: c, stream: network == "tcp" || network == "unix", untried: network == "udp",
-		release: context.AfterFunc(ctx, func() { c.Close() }),
+		Conn: c, stream: network == "tcp" || network == "unix", untriedUDP: network == "udp",
+		stopAutoClose: context.AfterFunc(ctx, func() { c.Close() }),
 	}, nil
 }
 
 func (c *conn) close() {
-	c.release()
+	c.stopAutoClose()
 	c.Close()
 }
 
 func (c *conn) writeStream(message []byte) error {
-	if c.closedByServer() { // the first write after that would still succeed
+	if c.closedByServer() { // The first write after the close would still succeed.
 		return fmt.Errorf("%s closed the connection", c.RemoteAddr())
 	}
 	return c.write(message)
@@ -61,14 +61,15 @@ func (c *conn) writeStream(message []byte) error {
 
 func (c *conn) writeDatagram(message []byte) error {
 	err := c.write(message)
-	for errors.Is(err, syscall.EMSGSIZE) { // it would fail for ever, and hold up the messages after it
+	for errors.Is(err, syscall.EMSGSIZE) { // Unless it is shortened, the message would fail for ever and hold up later ones.
 		message = message[:len(message)*3/4]
 		err = c.write(message)
 	}
-	if err != nil || !c.untried {
+	if err != nil || !c.untriedUDP {
 		return err
 	}
-	c.untried = false
+	// The read below detects ICMP "port unreachable".
+	c.untriedUDP = false
 	c.SetReadDeadline(time.Now().Add(refusalTime))
 	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		return err

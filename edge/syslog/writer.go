@@ -60,7 +60,7 @@ func (w *Writer) Send(m Message) error {
 // Write sends each line as a message of level info. It returns the length of the lines that were sent.
 func (w *Writer) Write(lines []byte) (n int, err error) {
 	for line := range bytes.Lines(lines) {
-		if err := w.Send(Message{time.Now(), slog.LevelInfo, bytes.TrimSuffix(line, []byte{'\n'})}); err != nil {
+		if err := w.Send(Message{Time: time.Now(), Level: slog.LevelInfo, Text: bytes.TrimSuffix(line, []byte{'\n'})}); err != nil {
 			return n, err
 		}
 		n += len(line)
