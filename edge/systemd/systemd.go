@@ -28,7 +28,7 @@ func Watchdog() (time.Duration, error) {
 	return d, nil
 }
 
-// Notified reports whether systemd expects notifications.
+// Notified reports whether systemd expects notifications (Type=notify).
 func Notified() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
 
 // Notifier sends the state of the service to systemd. The zero value is ready for use, and methods can be called concurrently.
