@@ -15,11 +15,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Bounds for a value on a [Channel]. The kernel passes at most 253 files with one message.
+// Bounds for a value on a [Channel]. The kernel passes at most 253 files with one sendmsg call.
 const (
 	maxValue        = 64 << 20 // bytes
 	maxFiles        = 1000
-	filesPerMessage = 250
+	filesPerSendmsg = 250
 
 	headerSize = 8       // the length of the value and the number of its files, both in 32 bits
 	keptBuffer = 1 << 20 // bytes that a channel keeps for the next value
@@ -32,14 +32,14 @@ type Channel struct {
 
 	encoder *gob.Encoder
 	out     bytes.Buffer // what encoder writes
-	sending error        // why nothing can be sent any more
+	sendErr error        // Once set, every Send fails.
 
-	decoder   *gob.Decoder
-	in        bytes.Buffer // what decoder reads
-	rights    []byte       // for the files of a message
-	files     []int        // those that arrived with the value in progress
-	lost      bool         // the kernel dropped some of them
-	receiving error        // why nothing can be received any more
+	decoder    *gob.Decoder
+	in         bytes.Buffer // what decoder reads
+	rights     []byte       // The buffer for SCM_RIGHTS control messages.
+	files      []int        // The descriptors received for the current value.
+	filesLost  bool         // The kernel dropped some of these descriptors.
+	receiveErr error        // Once set, every Receive fails.
 }
 
 // NewChannel returns a channel that uses one end of a pair. It closes f.
@@ -54,7 +54,7 @@ func NewChannel(f *os.File) (*Channel, error) {
 		conn.Close()
 		return nil, fmt.Errorf("%s is a %s socket, not a Unix socket", f.Name(), conn.LocalAddr().Network())
 	}
-	c := &Channel{conn: socket, rights: make([]byte, unix.CmsgSpace(4*(filesPerMessage+3)))}
+	c := &Channel{conn: socket, rights: make([]byte, unix.CmsgSpace(4*(filesPerSendmsg+3)))}
 	c.encoder, c.decoder = gob.NewEncoder(&c.out), gob.NewDecoder(&c.in)
 	return c, nil
 }
@@ -77,10 +77,10 @@ func NewChannelPair() (*Channel, *os.File, error) {
 // Send sends a value that encoding/gob can encode, and copies of up to 1,000 open files. The caller keeps the files. Until the other
 // process receives them, they count towards the kernel's limit for a user, which is RLIMIT_NOFILE.
 func (c *Channel) Send(v any, files []int) error {
-	if c.sending == nil {
-		c.sending = c.send(v, files)
+	if c.sendErr == nil {
+		c.sendErr = c.send(v, files)
 	}
-	return c.sending
+	return c.sendErr
 }
 
 func (c *Channel) send(v any, files []int) error {
@@ -92,20 +92,20 @@ func (c *Channel) send(v any, files []int) error {
 	if err := c.encoder.Encode(v); err != nil {
 		return err
 	}
-	message := c.out.Bytes()
-	if n := len(message) - headerSize; n > maxValue {
+	frame := c.out.Bytes()
+	if n := len(frame) - headerSize; n > maxValue {
 		return fmt.Errorf("a %T of %d bytes is too large to send, the maximum is %d", v, n, maxValue)
 	}
-	binary.BigEndian.PutUint32(message, uint32(len(message)-headerSize))
-	binary.BigEndian.PutUint32(message[4:], uint32(len(files)))
-	for len(message) > 0 {
-		part, with := message, files
-		if len(files) > filesPerMessage {
-			part, with = message[:1], files[:filesPerMessage] // each message needs a byte; the header has enough
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-headerSize))
+	binary.BigEndian.PutUint32(frame[4:], uint32(len(files)))
+	for len(frame) > 0 {
+		part, partFiles := frame, files
+		if len(files) > filesPerSendmsg {
+			part, partFiles = frame[:1], files[:filesPerSendmsg] // Each sendmsg must carry a byte of data; the header has enough.
 		}
 		var rights []byte
-		if len(with) > 0 {
-			rights = unix.UnixRights(with...)
+		if len(partFiles) > 0 {
+			rights = unix.UnixRights(partFiles...)
 		}
 		n, _, err := c.conn.WriteMsgUnix(part, rights, nil) // the first byte carries the files
 		if errors.Is(err, unix.ETOOMANYREFS) {
@@ -114,7 +114,7 @@ func (c *Channel) send(v any, files []int) error {
 		if err != nil {
 			return err
 		}
-		message, files = message[n:], files[len(with):]
+		frame, files = frame[n:], files[len(partFiles):]
 	}
 	if c.out.Cap() > keptBuffer {
 		c.out = bytes.Buffer{}
@@ -126,11 +126,11 @@ func (c *Channel) send(v any, files []int) error {
 // child processes do not inherit them. The error is [io.EOF] if the other process has closed the channel or ended. The channel can
 // be used further after [ErrFilesLost], and if the deadline has passed before a value began to arrive.
 func (c *Channel) Receive(v any) (files []int, err error) {
-	if c.receiving != nil {
-		return nil, c.receiving
+	if c.receiveErr != nil {
+		return nil, c.receiveErr
 	}
 	var header [headerSize]byte
-	c.files, c.lost = nil, false
+	c.files, c.filesLost = nil, false
 	n, err := c.read(header[:])
 	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil, err
@@ -143,7 +143,7 @@ func (c *Channel) Receive(v any) (files []int, err error) {
 	}
 	closeDescriptors(c.files)
 	if !errors.Is(err, ErrFilesLost) {
-		c.receiving = err
+		c.receiveErr = err
 	}
 	return nil, err
 }
@@ -187,7 +187,7 @@ func (c *Channel) receive(v any, size, files int) error {
 		return err
 	case rest > 0:
 		return fmt.Errorf("%d unexpected bytes follow a message of type %T", rest, v)
-	case c.lost:
+	case c.filesLost:
 		return fmt.Errorf("%d of %d %w", files-len(c.files), files, ErrFilesLost)
 	case len(c.files) != files:
 		return fmt.Errorf("%d file descriptors arrived with a message of type %T that declares %d", len(c.files), v, files)
@@ -209,7 +209,7 @@ func (c *Channel) read(b []byte) (n int, err error) {
 			return n, io.EOF
 		}
 		n += more
-		c.lost = c.lost || flags&unix.MSG_CTRUNC != 0
+		c.filesLost = c.filesLost || flags&unix.MSG_CTRUNC != 0
 		if err := c.collect(c.rights[:control]); err != nil {
 			return n, err
 		}

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// variable tells a process that an upgrade started it, and how many sockets it inherits.
-const variable = "MQEDGE_UPGRADE"
+// upgradeEnvVar tells a process that an upgrade started it, and how many sockets it inherits.
+const upgradeEnvVar = "MQEDGE_UPGRADE"
 
 // Command describes a new process that this one starts itself.
 type Command struct {
@@ -29,10 +29,10 @@ func (c Command) Launch(files []*os.File) (Process, error) {
 	cmd := exec.Command(c.Path, c.Args...)
 	cmd.Args[0] = os.Args[0] // the name in lists of processes
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.Env = append(environment(append(c.Without, variable)), variable+"="+strconv.Itoa(len(files)-firstSocket))
+	cmd.Env = append(environment(append(c.Without, upgradeEnvVar)), upgradeEnvVar+"="+strconv.Itoa(len(files)-firstSocket))
 	cmd.ExtraFiles = files
 	start := startChild
-	if notified() { // systemd drains the service and restarts it after a crash only if the main process is its own child
+	if hasNotifySocket() { // systemd drains the service, and restarts it after a crash, only if systemd is the main process's parent.
 		start = startSibling
 	}
 	wait, err := start(cmd)

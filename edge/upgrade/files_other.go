@@ -11,5 +11,5 @@ import (
 // closeOnExec does nothing: other systems pass files explicitly.
 func closeOnExec(int) {}
 
-// Duplicate needs file descriptors.
+// Duplicate is not supported on this system.
 func Duplicate(syscall.Conn) (*os.File, error) { return nil, errors.ErrUnsupported }

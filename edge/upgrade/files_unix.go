@@ -12,8 +12,8 @@ import (
 // closeOnExec prevents that child processes inherit a file.
 func closeOnExec(fd int) { syscall.CloseOnExec(fd) }
 
-// Duplicate returns another descriptor of a socket. Unlike the File methods of package net, it keeps the socket non-blocking when
-// a child inherits it. The mode belongs to the socket, not the descriptor: a goroutine that accepts would block its thread forever.
+// Duplicate returns another descriptor of a socket. With a file from the File methods of package net, os/exec would switch to blocking
+// mode. All descriptors of a socket share that mode, so this process's Accept would block its thread forever.
 func Duplicate(c syscall.Conn) (*os.File, error) {
 	raw, err := c.SyscallConn()
 	if err != nil {

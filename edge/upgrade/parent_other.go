@@ -2,4 +2,4 @@
 
 package upgrade
 
-func contained() bool { return false }
+func inPIDNamespace() bool { return false }

@@ -23,8 +23,8 @@ const firstInheritedFD = 3
 // parentInterval is the time between two checks whether the old process has ended.
 const parentInterval = 100 * time.Millisecond
 
-// Predecessor is the old process in the view of the new one. A nil Predecessor is valid: this process was not started by an
-// upgrade.
+// Predecessor is the new process's handle on the old process. It is nil if no upgrade started this process. Released, Serve and
+// Fail accept nil.
 type Predecessor struct {
 	State   []byte
 	Sockets []*os.File
@@ -32,20 +32,21 @@ type Predecessor struct {
 	OtherContainer bool
 
 	parent   int // the process id of this process's parent at its start
-	answer   *os.File
+	response *os.File
 	released chan struct{}
 }
 
 // Inherit reads the state and the sockets of the old process; nil without an upgrade. Call it once, before any file is opened.
 func Inherit() (*Predecessor, error) {
-	text, found := os.LookupEnv(variable)
+	text, found := os.LookupEnv(upgradeEnvVar)
 	if !found {
 		return nil, nil
 	}
-	os.Unsetenv(variable)
+	os.Unsetenv(upgradeEnvVar)
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 0 || n > maxSockets {
-		return nil, fmt.Errorf("the environment variable %s has the invalid value %q: mqedge sets it during upgrades, so do not set it yourself", variable, text)
+		return nil, fmt.Errorf("the environment variable %s has the invalid value %q: mqedge sets it during upgrades, so do not set it yourself",
+			upgradeEnvVar, text)
 	}
 	var files []*os.File
 	for fd := firstInheritedFD; fd < firstInheritedFD+firstSocket+n; fd++ {
@@ -61,7 +62,7 @@ func NewPredecessor(files []*os.File) (p *Predecessor, err error) {
 		return nil, fmt.Errorf("the previous process passed only %d files", len(files))
 	}
 	state := files[statePipe]
-	p = &Predecessor{Sockets: files[firstSocket:], parent: os.Getppid(), answer: files[answerPipe], released: make(chan struct{})}
+	p = &Predecessor{Sockets: files[firstSocket:], parent: os.Getppid(), response: files[responsePipe], released: make(chan struct{})}
 	in := bufio.NewReader(state)
 	if p.State, err = readState(in); err != nil {
 		return p, fmt.Errorf("cannot read the state of the previous process: %w", err)
@@ -90,7 +91,7 @@ func readState(in *bufio.Reader) ([]byte, error) {
 	return state, err
 }
 
-// Released is closed when the old process has released what only one process can have, or has ended.
+// Released is closed when the old process has released gossip, the admin address and the state files, or has ended.
 func (p *Predecessor) Released() <-chan struct{} {
 	if p == nil {
 		released := make(chan struct{})
@@ -115,15 +116,15 @@ func (p *Predecessor) AwaitEnd(ctx context.Context) {
 }
 
 // Serve tells the old process that this one serves.
-func (p *Predecessor) Serve() { p.answerWith(serves) }
+func (p *Predecessor) Serve() { p.respond(responseServes) }
 
 // Fail tells the old process why this one will not serve.
-func (p *Predecessor) Fail(why error) { p.answerWith(failed + strconv.Quote(why.Error())) }
+func (p *Predecessor) Fail(why error) { p.respond(responseFailed + strconv.Quote(why.Error())) }
 
-func (p *Predecessor) answerWith(text string) {
-	if p != nil && p.answer != nil {
-		fmt.Fprintln(p.answer, text)
-		p.answer.Close()
-		p.answer = nil
+func (p *Predecessor) respond(text string) {
+	if p != nil && p.response != nil {
+		fmt.Fprintln(p.response, text)
+		p.response.Close()
+		p.response = nil
 	}
 }

@@ -20,18 +20,18 @@ const (
 	Failed      State = "failed"   // the old process continues
 )
 
-// Report describes the latest upgrade. The old process has it until the new one has taken its place. Fields that are not known yet
-// are zero.
+// Report describes the latest upgrade. The old process reports the progress or a failure, and the new process reports the success.
+// Fields that are not known yet are zero.
 type Report struct {
 	State       State          `json:"state"`
-	At          time.Time      `json:"at"`              // when this state began
-	Version     string         `json:"from_version"`    // of the old process
-	Error       string         `json:"error,omitempty"` // why it failed
-	Connections int            `json:"connections"`     // of clients, when their handover began
-	Moved       int            `json:"moved"`           // those that the new process has
-	Took        time.Duration  `json:"-"`               // from the first connection that was handed over to the last; in JSON seconds
-	Draining    int            `json:"draining"`        // those that the old process still has after the handover
-	Reasons     map[string]int `json:"staying"`         // why connections could not be handed over: see Explanation
+	At          time.Time      `json:"at"`              // When this state began.
+	Version     string         `json:"from_version"`    // The old process's version.
+	Error       string         `json:"error,omitempty"` // Why the upgrade failed.
+	Connections int            `json:"connections"`     // Client connections when the handover began.
+	Moved       int            `json:"moved"`           // Connections handed over so far.
+	Took        time.Duration  `json:"-"`               // The duration of the handover. JSON has it as "seconds".
+	Draining    int            `json:"draining"`        // Connections left in the old process.
+	Reasons     map[string]int `json:"staying"`         // Connections that could not be handed over, by reason.
 }
 
 // Total returns the number of connections of which Moved is a part. Clients that were accepted after the count move too, and older versions
@@ -97,7 +97,7 @@ func (r Report) MarshalJSON() ([]byte, error) {
 	if r.Reasons == nil {
 		r.Reasons = map[string]int{}
 	}
-	return json.Marshal(reportJSON{plainReport(r), r.Took.Seconds(), r.Explanation()})
+	return json.Marshal(reportJSON{plainReport: plainReport(r), Seconds: r.Took.Seconds(), Explanation: r.Explanation()})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// startSibling starts a command as a child of this process's parent. Only the parent learns its exit status; cmd.Wait does not work.
-// The result waits for its end.
+// startSibling starts a command as a child of this process's parent, because systemd fully supervises only its own children. Only the
+// parent learns the exit status, so cmd.Wait does not work. Call wait instead.
 func startSibling(cmd *exec.Cmd) (wait func(), err error) {
 	handle := -1
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_PARENT, PidFD: &handle}

@@ -4,5 +4,5 @@ package upgrade
 
 import "os/exec"
 
-// startSibling starts a child of this process, because other systems have no systemd.
+// startSibling starts an ordinary child. Only systemd, which needs Linux, requires a sibling.
 func startSibling(cmd *exec.Cmd) (wait func(), err error) { return startChild(cmd) }

@@ -12,24 +12,24 @@ import (
 	"time"
 )
 
-// The order of the files that the new process gets.
+// The order of the files that the new process gets. The state pipe is also a signal: see [Successor.Release].
 const (
 	statePipe = iota
-	answerPipe
+	responsePipe
 	firstSocket
 )
 
-// The answers. The reason follows the second one.
+// The new process writes one of these lines to the response pipe. A quoted reason follows responseFailed.
 const (
-	serves = "serves"
-	failed = "failed: "
+	responseServes = "serves"
+	responseFailed = "failed: "
 )
 
 const (
-	maxAnswer   = 16 << 10 // bytes
+	maxResponse = 16 << 10 // bytes
 	unknownExit = "exit status unknown"
-	// exitWithin is how long an abandoned process is waited for. One in a paused container does not end until it runs again.
-	exitWithin = 5 * time.Second
+	// exitTimeout bounds the wait for a killed process, because a process in a paused container cannot exit.
+	exitTimeout = 5 * time.Second
 )
 
 // Launcher provides the new process. Its String method names that process in the log.
@@ -49,44 +49,44 @@ type Process interface {
 	Wait() string
 }
 
-// Successor is the new process.
+// Successor is the old process's handle on the new process of an upgrade.
 type Successor struct {
-	process Process
-	state   *os.File // write end
-	answer  *os.File
-	ended   chan struct{} // closed when the process has ended
-	end     string        // It is set before ended is closed.
+	process    Process
+	state      *os.File // The write end.
+	response   *os.File
+	exited     chan struct{} // Closed when the process has ended.
+	exitStatus string        // Set before exited is closed.
 }
 
 // Start passes the state and the sockets to a new process. The caller must call [Successor.Serves], and keeps the ownership of the
 // sockets.
 func Start(l Launcher, state []byte, sockets []*os.File) (*Successor, error) {
-	stateOut, stateIn, err := os.Pipe()
+	stateReader, stateWriter, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
-	defer stateOut.Close()
-	answerOut, answerIn, err := os.Pipe()
+	defer stateReader.Close()
+	responseReader, responseWriter, err := os.Pipe()
 	if err != nil {
-		stateIn.Close()
+		stateWriter.Close()
 		return nil, err
 	}
-	defer answerIn.Close()
-	process, err := l.Launch(append([]*os.File{statePipe: stateOut, answerPipe: answerIn}, sockets...))
+	defer responseWriter.Close()
+	process, err := l.Launch(append([]*os.File{statePipe: stateReader, responsePipe: responseWriter}, sockets...))
 	if err != nil {
-		stateIn.Close()
-		answerOut.Close()
+		stateWriter.Close()
+		responseReader.Close()
 		return nil, err
 	}
-	s := &Successor{process: process, state: stateIn, answer: answerOut, ended: make(chan struct{})}
+	s := &Successor{process: process, state: stateWriter, response: responseReader, exited: make(chan struct{})}
 	go func() {
-		defer close(s.ended)
-		s.end = process.Wait()
-		stateIn.Close() // Any earlier, an abandoned process would take this for its release.
+		defer close(s.exited)
+		s.exitStatus = process.Wait()
+		stateWriter.Close() // Not earlier: a killed process that still runs would mistake the close for Release.
 	}()
 	go func() { // the state may be larger than the buffer of the pipe
-		fmt.Fprintf(stateIn, "%d\n", len(state))
-		stateIn.Write(state) // an error means that the process ended, which Serves reports
+		fmt.Fprintf(stateWriter, "%d\n", len(state))
+		stateWriter.Write(state) // an error means that the process ended, which Serves reports
 	}()
 	return s, nil
 }
@@ -94,23 +94,23 @@ func Start(l Launcher, state []byte, sockets []*os.File) (*Successor, error) {
 // Pid returns the process id, or 0 for a process in another container.
 func (s *Successor) Pid() int { return s.process.Pid() }
 
-// Serves waits until the new process serves. If it fails or ctx ends first, Serves kills it and returns the reason.
+// Serves blocks until the new process serves. If that process fails or ctx ends first, Serves kills the process and returns the reason.
 func (s *Successor) Serves(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() {
 		s.process.Kill()
-		s.answer.SetReadDeadline(time.Now()) // its child processes may keep the pipe open
+		s.response.SetReadDeadline(time.Now()) // its child processes may keep the pipe open
 	})
-	text, err := bufio.NewReader(io.LimitReader(s.answer, maxAnswer)).ReadString('\n')
-	s.answer.Close()
-	if stop() && err == nil && text == serves+"\n" {
+	text, err := bufio.NewReader(io.LimitReader(s.response, maxResponse)).ReadString('\n')
+	s.response.Close()
+	if stop() && err == nil && text == responseServes+"\n" {
 		return nil
 	}
 	s.Abandon()
-	why, answered := strings.CutPrefix(text, failed)
+	why, reportedFailure := strings.CutPrefix(text, responseFailed)
 	switch {
 	case ctx.Err() != nil:
 		return fmt.Errorf("gave up waiting for the new process: %w", context.Cause(ctx))
-	case answered:
+	case reportedFailure:
 		if unquoted, err := strconv.Unquote(strings.TrimSpace(why)); err == nil {
 			why = unquoted
 		}
@@ -119,26 +119,27 @@ func (s *Successor) Serves(ctx context.Context) error {
 	return fmt.Errorf("the new process exited before it was ready (%s): see the log", s.End())
 }
 
-// Abandon kills the new process and waits for its end, but not longer than exitWithin.
+// Abandon kills the new process and waits for its end, for at most exitTimeout.
 func (s *Successor) Abandon() {
 	s.process.Kill()
 	select {
-	case <-s.ended:
-	case <-time.After(exitWithin):
+	case <-s.exited:
+	case <-time.After(exitTimeout):
 	}
 }
 
-// Release tells the new process that this one has released what only one process can have.
+// Release closes the state pipe. That tells the new process to take over what the two cannot share: gossip, the admin address and the
+// state files.
 func (s *Successor) Release() { s.state.Close() }
 
 // Ended is closed when the new process has ended.
-func (s *Successor) Ended() <-chan struct{} { return s.ended }
+func (s *Successor) Ended() <-chan struct{} { return s.exited }
 
-// End describes how the new process ended.
+// End returns the new process's exit status as text. It does not wait.
 func (s *Successor) End() string {
 	select {
-	case <-s.ended:
-		return s.end
+	case <-s.exited:
+		return s.exitStatus
 	default:
 		return unknownExit
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// unknown is the number of the previous process's connections until it has reported one.
-const unknown = -1
+// unknownCount means that the previous process has not reported its connections yet.
+const unknownCount = -1
 
 // Counts are the upgrades since the first process. Each process passes them to the next.
 type Counts struct {
@@ -23,8 +23,8 @@ type Tracker struct {
 	released <-chan struct{}
 
 	frozen, replaced atomic.Bool
-	remaining        atomic.Int64 // connections of the previous process, or unknown
-	unserved         atomic.Int64 // those of them that are still being set up
+	previousConns    atomic.Int64 // The previous process's connection count, or unknownCount.
+	previousInSetup  atomic.Int64 // How many of previousConns are still being set up.
 	ok, failed       atomic.Uint64
 	report           atomic.Pointer[Report]
 }
@@ -33,13 +33,13 @@ type Tracker struct {
 func NewTracker(version string, previous *Predecessor) *Tracker {
 	t := &Tracker{version: version, released: previous.Released()}
 	if previous != nil {
-		t.remaining.Store(unknown)
+		t.previousConns.Store(unknownCount)
 	}
 	return t
 }
 
 // Running reports whether this process takes part in an upgrade: as the old process from the moment its state is saved until the
-// upgrade has failed, and as the new process until the previous one has released what only one process can have.
+// upgrade has failed, and as the new process until [Tracker.Released] is true.
 func (t *Tracker) Running() bool { return t.Frozen() || !t.Released() }
 
 // Frozen reports whether the state of this process has been saved for another one, so that changes to it would be lost.
@@ -48,7 +48,7 @@ func (t *Tracker) Frozen() bool { return t.frozen.Load() }
 // Replaced reports whether a new process has replaced this one.
 func (t *Tracker) Replaced() bool { return t.replaced.Load() }
 
-// Released reports whether the previous process, if there is one, has released what only one process can have.
+// Released reports whether the previous process, if any, has given up what the two cannot share: gossip, the admin address and state files.
 func (t *Tracker) Released() bool {
 	select {
 	case <-t.released:
@@ -70,12 +70,12 @@ func (t *Tracker) AwaitRelease(ctx context.Context) {
 // process has reported none or has ended. Connections that are being set up do not count, because one may stay silent for a minute.
 func (t *Tracker) PreviousHasClients() bool { return t.PreviousClients() > t.PreviousUnserved() }
 
-// PreviousUnserved returns the number of connections that earlier processes are still setting up.
-func (t *Tracker) PreviousUnserved() int { return int(t.unserved.Load()) }
+// PreviousUnserved returns how many of [Tracker.PreviousClients] are still being set up.
+func (t *Tracker) PreviousUnserved() int { return int(t.previousInSetup.Load()) }
 
-// PreviousClients returns the number of connections that earlier processes have. An unknown number counts as one.
+// PreviousClients returns the number of connections that earlier processes have, including those in setup. An unknown number counts as one.
 func (t *Tracker) PreviousClients() int {
-	if n := t.remaining.Load(); n != unknown {
+	if n := t.previousConns.Load(); n != unknownCount {
 		return int(n)
 	}
 	return 1
@@ -85,7 +85,7 @@ func (t *Tracker) PreviousClients() int {
 func (t *Tracker) Report() *Report { return t.report.Load() }
 
 // Counts returns the numbers of upgrades, for the next process.
-func (t *Tracker) Counts() Counts { return Counts{t.ok.Load(), t.failed.Load()} }
+func (t *Tracker) Counts() Counts { return Counts{OK: t.ok.Load(), Failed: t.failed.Load()} }
 
 // The old process calls the following methods, in this order.
 
@@ -161,9 +161,9 @@ func (t *Tracker) ArriveLate() {
 }
 
 // SetPreviousClients records the number of connections that earlier processes still have, and how many of them are being set up.
-func (t *Tracker) SetPreviousClients(n, unserved int) {
-	t.unserved.Store(int64(unserved))
-	t.remaining.Store(int64(n))
+func (t *Tracker) SetPreviousClients(n, inSetup int) {
+	t.previousInSetup.Store(int64(inSetup))
+	t.previousConns.Store(int64(n))
 	// The report may already be that of the next upgrade, which this number does not belong to.
 	if before := t.Report(); before != nil && before.State == Done && before.Draining != n {
 		r := *before

@@ -21,7 +21,7 @@ import (
 
 // TestMain also runs as the new process.
 func TestMain(m *testing.M) {
-	if os.Getenv(variable) == "" {
+	if os.Getenv(upgradeEnvVar) == "" {
 		goleak.VerifyTestMain(m)
 		return
 	}
@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 		p.Serve()
 		echo(p.Sockets[0])
 	}
-	if os.Getenv("SECRET") != "" || os.Getenv(variable) != "" {
+	if os.Getenv("SECRET") != "" || os.Getenv(upgradeEnvVar) != "" {
 		p.Fail(errors.New("it has variables that it should not have"))
 	}
 	l, err := net.FileListener(p.Sockets[0])
@@ -213,7 +213,7 @@ func TestAProcessThatWasNotUpgradedHasNoPredecessor(t *testing.T) {
 	p.Serve()
 	p.Fail(errors.New("ignored"))
 	<-p.Released()
-	t.Setenv(variable, "many")
+	t.Setenv(upgradeEnvVar, "many")
 	if _, err := Inherit(); err == nil || !strings.Contains(err.Error(), "do not set it") {
 		t.Error(err)
 	}
