@@ -13,28 +13,28 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 )
 
-// filesPerMessage is below the maximum of a channel.
+// filesPerMessage is below the limit of [upgrade.Channel.Send].
 const filesPerMessage = 250
 
 var errExited = errors.New("the waiting container has exited: see its log")
 
-// Candidate is a waiting process in the view of the one that serves. It is an [upgrade.Launcher] and an [upgrade.Process], for one upgrade
-// at a time.
+// Candidate is the serving process's handle on a process in another container that waits to replace it. It implements [upgrade.Launcher]
+// and [upgrade.Process], for one upgrade at a time.
 type Candidate struct {
 	channel  *upgrade.Channel
 	process  Process
 	capacity chan limits.Capacity
 	ended    chan struct{}
 	launched atomic.Bool
-	kill     sync.Once
+	killOnce sync.Once
 }
 
 func newCandidate(c *upgrade.Channel, p Process) *Candidate {
 	return &Candidate{channel: c, process: p, capacity: make(chan limits.Capacity, 1), ended: make(chan struct{})}
 }
 
-// Capacity asks for the limits that the process has now, since `docker update` changes them. It thereby finds a paused container before
-// that is given anything.
+// Capacity asks for the candidate's current limits, since `docker update` changes them. The round trip also detects a paused container
+// before it is sent any sockets.
 func (c *Candidate) Capacity() (limits.Capacity, error) {
 	if c.channel.Send(message{Kind: kindMeasure}, nil) != nil {
 		return limits.Capacity{}, errExited
@@ -45,12 +45,12 @@ func (c *Candidate) Capacity() (limits.Capacity, error) {
 	case <-c.ended:
 		return limits.Capacity{}, errExited
 	case <-time.After(responseTimeout):
-		c.channel.Close() // It starts over when it runs again.
+		c.channel.Close() // Once unpaused, the candidate sees the close and connects again.
 		return limits.Capacity{}, fmt.Errorf("the waiting container did not respond within %v: unpause or remove it", responseTimeout)
 	}
 }
 
-// Launch implements [upgrade.Launcher].
+// Launch sends the files to the candidate, which is already running.
 func (c *Candidate) Launch(files []*os.File) (upgrade.Process, error) {
 	c.launched.Store(true)
 	if err := c.sendFiles(files); err != nil {
@@ -63,17 +63,17 @@ func (c *Candidate) Launch(files []*os.File) (upgrade.Process, error) {
 // String implements [upgrade.Launcher].
 func (c *Candidate) String() string { return "mqedge " + c.process.Version + " in another container" }
 
-// Pid implements [upgrade.Process].
+// Pid returns 0, because the process is in another container.
 func (c *Candidate) Pid() int { return 0 }
 
 // Kill tells the process to exit, because no signal reaches another container.
 func (c *Candidate) Kill() {
-	c.kill.Do(func() {
+	c.killOnce.Do(func() {
 		c.channel.Send(message{Kind: kindExit}, nil) // An error means that it has ended already.
 	})
 }
 
-// Wait implements [upgrade.Process].
+// Wait returns when the channel has closed. The exit status is unknown, so the result is a substitute for it in messages.
 func (c *Candidate) Wait() string {
 	<-c.ended
 	return "in another container"
@@ -84,16 +84,16 @@ func (c *Candidate) sendFiles(files []*os.File) error {
 	for _, f := range files {
 		descriptors = append(descriptors, int(f.Fd()))
 	}
-	for some := range slices.Chunk(descriptors, filesPerMessage) {
-		if err := c.channel.Send(message{Kind: kindFiles}, some); err != nil {
+	for chunk := range slices.Chunk(descriptors, filesPerMessage) {
+		if err := c.channel.Send(message{Kind: kindFiles}, chunk); err != nil {
 			return err
 		}
 	}
 	return c.channel.Send(message{Kind: kindStart}, nil)
 }
 
-// receive returns when the process has ended, or the channel is closed.
-func (c *Candidate) receive() {
+// readLoop returns when the process has ended, or the channel is closed.
+func (c *Candidate) readLoop() {
 	defer close(c.ended)
 	defer c.channel.Close()
 	for {
@@ -107,8 +107,7 @@ func (c *Candidate) receive() {
 	}
 }
 
-// gone reports whether the process no longer waits.
-func (c *Candidate) gone() bool {
+func (c *Candidate) noLongerWaits() bool {
 	select {
 	case <-c.ended:
 		return true

@@ -19,7 +19,7 @@ import (
 
 const (
 	socketPattern = "handover-*.sock"
-	// lockTimeout is how long another process may hold the lock of the directory. It may have to ask some processes that are paused.
+	// lockTimeout bounds the wait for the directory's lock. The holder may spend a responseTimeout on each socket of a paused process.
 	lockTimeout  = 3 * responseTimeout
 	lockInterval = 10 * time.Millisecond
 )
@@ -27,7 +27,7 @@ const (
 // directory has the sockets of the processes that serve.
 type directory struct{ file *os.File }
 
-// lockDirectory keeps other processes from asking or adding sockets until unlock is called. So only one of two containers serves if they
+// lockDirectory keeps other processes from probing or adding sockets until unlock is called. So only one of two containers serves if they
 // start together, as after a reboot.
 func lockDirectory(path string) (directory, error) {
 	f, err := os.Open(path)

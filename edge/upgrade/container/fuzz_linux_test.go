@@ -26,8 +26,8 @@ func FuzzMessagesOfAStartingProcess(f *testing.F) {
 	testfuzz.Fuzz(f, func(t *testing.T, stream []byte) {
 		replay := upgradetest.Play(t, stream, "")
 		defer replay.Finish(t)
-		s := &server{own: exampleHello(), log: slog.New(slog.DiscardHandler)}
-		if !s.admit(replay.Channel) {
+		s := &server{ownHello: exampleHello(), log: slog.New(slog.DiscardHandler)}
+		if !s.register(replay.Channel) {
 			return
 		}
 		c := s.candidates[0]
@@ -52,7 +52,7 @@ func FuzzMessagesOfAServingProcess(f *testing.F) {
 	testfuzz.Fuzz(f, func(t *testing.T, stream []byte) {
 		replay := upgradetest.Play(t, stream, "5\nstate")
 		defer replay.Finish(t)
-		serving, wait := introduce(replay.Channel, exampleHello())
+		serving, wait := sendHello(replay.Channel, exampleHello())
 		if !wait {
 			return
 		}

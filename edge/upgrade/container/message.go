@@ -13,20 +13,20 @@ const responseTimeout = 5 * time.Second
 type kind string
 
 const (
-	kindHello    kind = "hello"
-	kindWait     kind = "wait"
-	kindMeasure  kind = "measure"
-	kindCapacity kind = "capacity"
-	kindFiles    kind = "files"
-	kindStart    kind = "start"
-	kindExit     kind = "exit"
+	kindHello    kind = "hello"    // New process: I am starting.
+	kindWait     kind = "wait"     // Old process: wait to replace me.
+	kindMeasure  kind = "measure"  // Old: report your limits.
+	kindCapacity kind = "capacity" // New: these are my limits.
+	kindFiles    kind = "files"    // Old: inherit these descriptors.
+	kindStart    kind = "start"    // Old: you have all descriptors.
+	kindExit     kind = "exit"     // Old: the upgrade has failed.
 )
 
 // message is what the processes send each other. They may be of any two versions, so fields and kinds can be added, but not changed.
 type message struct {
-	Kind     kind
+	Kind     kind            // Each field below names the kinds that use it.
 	Process  Process         // hello, wait
-	Network  string          // hello
+	Network  string          // hello: the id of the sender's network namespace
 	Identity Identity        // hello
 	Capacity limits.Capacity // capacity
 }

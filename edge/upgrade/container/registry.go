@@ -12,10 +12,9 @@ import (
 	"time"
 )
 
-// arrivalInterval is the time between two looks for a process that is about to wait.
-const arrivalInterval = 20 * time.Millisecond
+const candidatePollInterval = 20 * time.Millisecond
 
-// ErrNobodyWaits means that another container could take over, but none has asked to.
+// ErrNobodyWaits means that this process is set up for a handover, but no container has asked to take over.
 var ErrNobodyWaits = errors.New("no other container waits to take over")
 
 var (
@@ -39,47 +38,48 @@ func NewRegistry(self Process, log *slog.Logger) *Registry {
 	return &Registry{self: self, log: log, failure: errNoDirectory}
 }
 
-// Claim returns a waiter if another process serves with this identity. Otherwise it returns nil, and later processes wait for this one.
+// Claim decides whether this process may serve. If another process serves with this identity (the same state file and a common address),
+// this process must wait, using the returned [Waiter]. Otherwise Claim returns nil, and later processes wait for this one.
 //
 // A directory that cannot be used is no error, because many containers are never replaced in this way. [Registry.Newest] reports it.
 func (r *Registry) Claim(id Identity) *Waiter {
 	if r == nil {
 		return nil
 	}
-	dir, hello, err := r.prepare(id)
+	dir, hello, err := r.lockAndDescribe(id)
 	if err != nil {
-		r.use(nil, err)
+		r.setServer(nil, err)
 		return nil
 	}
 	defer dir.unlock()
 	if w := findServing(dir, hello, r.log); w != nil {
 		return w
 	}
-	r.use(serve(dir, hello, r.log))
+	r.setServer(serve(dir, hello, r.log))
 	return nil
 }
 
-// Configure sets the identity of a process that serves. If that has changed, the waiting processes start over.
+// Configure sets the identity of a process that serves. If the identity has changed, the waiting processes start over.
 func (r *Registry) Configure(id Identity) {
 	if r == nil {
 		return
 	}
-	if s, err := r.current(); err == nil && s.own.Identity.equal(id) {
+	if s, err := r.current(); err == nil && s.ownHello.Identity.equal(id) {
 		return
 	}
-	dir, hello, err := r.prepare(id)
+	dir, hello, err := r.lockAndDescribe(id)
 	if err != nil {
-		r.use(nil, err)
+		r.setServer(nil, err)
 		return
 	}
 	defer dir.unlock()
-	r.use(serve(dir, hello, r.log))
+	r.setServer(serve(dir, hello, r.log))
 }
 
 // Close makes the waiting processes start over, and later ones no longer wait. A candidate that was launched is not affected.
 func (r *Registry) Close() {
 	if r != nil {
-		r.use(nil, errClosed)
+		r.setServer(nil, errClosed)
 	}
 }
 
@@ -97,7 +97,7 @@ func (r *Registry) AwaitCandidate(ctx context.Context) {
 		if _, err := r.Newest(); !errors.Is(err, ErrNobodyWaits) {
 			return
 		}
-		time.Sleep(arrivalInterval)
+		time.Sleep(candidatePollInterval)
 	}
 }
 
@@ -117,7 +117,7 @@ func (r *Registry) Newest() (*Candidate, error) {
 	}
 	return nil, fmt.Errorf("%w: start one with the same user, configuration file and volume for %s, and see its log; "+
 		"both need the same network namespace, as with --network host, so with -p the container can only be restarted",
-		ErrNobodyWaits, filepath.Dir(s.own.Identity.StateFile))
+		ErrNobodyWaits, filepath.Dir(s.ownHello.Identity.StateFile))
 }
 
 // candidates returns the processes that wait, the newest first.
@@ -131,8 +131,8 @@ func (r *Registry) candidates() []*Candidate {
 	return all
 }
 
-// prepare locks the directory of an identity, and describes this process.
-func (r *Registry) prepare(id Identity) (dir directory, hello message, err error) {
+// lockAndDescribe locks the directory of the state file, and returns this process's hello.
+func (r *Registry) lockAndDescribe(id Identity) (dir directory, hello message, err error) {
 	if id.StateFile == "" {
 		return dir, hello, errNoDirectory
 	}
@@ -153,8 +153,8 @@ func (r *Registry) current() (*server, error) {
 	return r.server, r.failure
 }
 
-// use replaces the server by another one, or by the reason why there is none. A registry that is closed stays so.
-func (r *Registry) use(next *server, failure error) {
+// setServer replaces the server by another one, or by the reason why there is none. A registry that is closed stays so.
+func (r *Registry) setServer(next *server, failure error) {
 	unused := next
 	r.mu.Lock()
 	if !errors.Is(r.failure, errClosed) {

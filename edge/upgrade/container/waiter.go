@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 )
 
-// Waiter is the connection of a starting process to the one that it will replace.
+// Waiter is the connection of a starting process to the serving process, in another container, that it will replace.
 type Waiter struct {
 	channel *upgrade.Channel
 	serving Process
@@ -28,7 +28,7 @@ func findServing(dir directory, hello message, log *slog.Logger) *Waiter {
 		if err != nil {
 			continue
 		}
-		if serving, wait := introduce(c, hello); wait {
+		if serving, wait := sendHello(c, hello); wait {
 			return &Waiter{channel: c, serving: serving, log: log}
 		}
 		c.Close()
@@ -36,8 +36,8 @@ func findServing(dir directory, hello message, log *slog.Logger) *Waiter {
 	return nil
 }
 
-// introduce reports whether the process at the other end is the one to wait for.
-func introduce(c *upgrade.Channel, hello message) (serving Process, wait bool) {
+// sendHello reports whether the process at the other end tells this one to wait.
+func sendHello(c *upgrade.Channel, hello message) (serving Process, wait bool) {
 	c.SetDeadline(time.Now().Add(responseTimeout))
 	defer c.SetDeadline(time.Time{})
 	if c.Send(hello, nil) != nil {
@@ -48,11 +48,12 @@ func introduce(c *upgrade.Channel, hello message) (serving Process, wait bool) {
 	return response.Process, err == nil && response.Kind == kindWait
 }
 
-// Wait returns the serving process when that begins to hand over. If it gives the upgrade up later, abandoned is called, which must end
-// this process without a drain.
+// Wait blocks until the serving process begins an upgrade, and returns that process. If the upgrade is aborted later, onAbort is called,
+// and must end this process without a drain.
 //
-// Wait returns nil twice if the other process no longer serves with this identity. The caller then starts over.
-func (w *Waiter) Wait(abandoned func()) (*upgrade.Predecessor, error) {
+// Wait returns (nil, nil) if the connection fails first, as when the serving process exits or its [Identity] changes. The caller then
+// starts over.
+func (w *Waiter) Wait(onAbort func()) (*upgrade.Predecessor, error) {
 	w.log.Info("another container serves; waiting to take over, on mqedge upgrade or when that one stops", "its_version", w.serving.Version)
 	files, err := w.receiveFiles()
 	if err != nil {
@@ -60,7 +61,7 @@ func (w *Waiter) Wait(abandoned func()) (*upgrade.Predecessor, error) {
 		closeAll(files)
 		return nil, nil
 	}
-	go w.awaitExit(abandoned)
+	go w.watchForAbort(onAbort)
 	p, err := upgrade.NewPredecessor(files)
 	if err != nil {
 		closeAll(files)
@@ -70,7 +71,8 @@ func (w *Waiter) Wait(abandoned func()) (*upgrade.Predecessor, error) {
 	return p, nil
 }
 
-// receiveFiles responds to the serving process until it has sent what a child would inherit. The caller owns the files, also after an error.
+// receiveFiles responds to the serving process until it has sent the pipes and sockets that, outside containers, the new process inherits
+// as a child. The caller owns the files, also after an error.
 func (w *Waiter) receiveFiles() (files []*os.File, err error) {
 	for {
 		var m message
@@ -92,8 +94,9 @@ func (w *Waiter) receiveFiles() (files []*os.File, err error) {
 	}
 }
 
-// awaitExit keeps the channel open as long as both processes live, because the old one takes its end for the end of this one.
-func (w *Waiter) awaitExit(abandoned func()) {
+// watchForAbort calls onAbort if kindExit arrives. It keeps the channel open while both processes live, because the old process treats a
+// closed channel as the exit of this one.
+func (w *Waiter) watchForAbort(onAbort func()) {
 	defer w.channel.Close()
 	for {
 		var m message
@@ -101,7 +104,7 @@ func (w *Waiter) awaitExit(abandoned func()) {
 			return
 		}
 		if m.Kind == kindExit {
-			abandoned()
+			onAbort()
 			return
 		}
 	}
