@@ -45,9 +45,11 @@ func (n *node) find(path []string) (*node, error) {
 	return n, nil
 }
 
+// put stores value at a path. An object is merged into the object that is there; any other value replaces what is there.
 func (n *node) put(value json.RawMessage, path []string) error {
 	empty := n.value == nil && n.children == nil
-	if len(path) == 0 && (empty || !bytes.HasPrefix(value, []byte("{"))) {
+	isObject := bytes.HasPrefix(value, []byte("{"))
+	if len(path) == 0 && (empty || !isObject) {
 		*n = node{value: value}
 		return nil
 	}

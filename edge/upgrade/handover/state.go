@@ -23,7 +23,7 @@ type header struct {
 	Version string   `json:"version"`
 	Sockets []Socket `json:"sockets"`
 
-	Connections int `json:"connections,omitempty"` // Those that were open when the upgrade began. Older versions do not say.
+	Connections int `json:"connections,omitempty"` // How many were open when the upgrade began. Older versions omit it.
 }
 
 // Socket is a socket that the next process inherits.
