@@ -204,10 +204,10 @@ func takeBatch(t *testing.T, c *upgrade.Channel) {
 	m, err := expect(c, batch)
 	must.Succeed(t, err)
 	for range m.Count {
-		var a arrival
+		var a receivedConn
 		a.files, err = c.Receive(&a.SavedConn)
 		must.Succeed(t, err)
-		discard([]arrival{a})
+		discard([]receivedConn{a})
 	}
 }
 
@@ -274,7 +274,7 @@ func TestTheNewProcessAdoptsABatchIfTheOldOneEndsAfterSendingIt(t *testing.T) {
 	_, err := expect(old, hello)
 	must.Succeed(t, err)
 	all := proxy.NewHandover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)
-	must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).offer(all))
+	must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).transferBatch(all))
 	for _, c := range all {
 		c.Release() // as the end of a process does
 	}
@@ -318,7 +318,7 @@ func TestAnUnconfirmedBatchIsLeftToAnOldProcessThatMayStillRun(t *testing.T) {
 			run(t, r)
 			must.Value(expect(old, hello))(t)
 			all := proxy.NewHandover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)
-			must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).offer(all))
+			must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).transferBatch(all))
 			resume(all)
 			must.Succeed(t, test.fail(old, next))
 			<-r.Ended()

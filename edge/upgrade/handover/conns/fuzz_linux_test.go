@@ -19,7 +19,7 @@ func savedConn(t testing.TB, p *process) proxy.SavedConn {
 	saved := make(chan proxy.SavedConn, 1)
 	r.options.Adopt = func(m proxy.SavedConn, files []int) error {
 		saved <- m
-		discard([]arrival{{files: files}})
+		discard([]receivedConn{{files: files}})
 		return nil
 	}
 	run(t, r)

@@ -13,108 +13,115 @@ import (
 
 // Preparation is what the new process needs before it gets gRPC connections. The keys are names of upstreams.
 type Preparation struct {
-	Hooks     map[string]json.RawMessage // as in [Final]
-	Providers map[string][]string        // the addresses of those that take calls in the old process
+	Hooks     map[string]json.RawMessage // The state of each hook upstream.
+	Providers map[string][]string        // The addresses of the hook servers that are healthy in the old process.
 }
 
-// Notifier is an upstream of the old process that passes on its notifications; see [exhook.Upstream].
+// Notifier is an upstream of the old process that passes on its notifications: hook calls that were acknowledged to EMQX, but are not yet
+// delivered. KeepNotifications puts a batch back, and makes the upstream deliver again itself; see [exhook.Upstream].
 type Notifier interface {
 	TakeNotifications() exhook.PassedNotifications
 	KeepNotifications(exhook.PassedNotifications)
 }
 
 const (
-	// prepareWithin is how long the new process may wait for providers. It is less than answerTimeout.
-	prepareWithin = 7 * time.Second
-	// passInterval is the time between two looks for notifications to pass on.
-	passInterval = 20 * time.Millisecond
+	// prepareTimeout is how long the new process may wait for hook servers. It is less than responseTimeout.
+	prepareTimeout           = 7 * time.Second
+	notificationPollInterval = 20 * time.Millisecond
 )
 
-// TakesCalls reports whether the new process can adopt gRPC connections.
+// TakesCalls reports whether the new process can adopt gRPC connections. Names here abbreviate these to "calls".
 func (s *Sender) TakesCalls() bool { return len(s.receiver.CallListeners) > 0 }
 
-// Prepare returns when the new process, which must take calls, is ready for them. After an error it is dead.
+// Prepare returns when the new process is ready for gRPC connections. It requires [Sender.TakesCalls]. On error it kills the new process.
 func (s *Sender) Prepare(p Preparation) error {
-	return s.require(message{Kind: prepare, Preparation: p})
+	return s.requestOrKill(message{Kind: prepare, Preparation: p})
 }
 
-// sendCalls hands each gRPC connection over as soon as its open calls have ended, which may take up to within. Its results are those of
-// [Sender.Send].
-func (s *Sender) sendCalls(m *proxy.Handover, within time.Duration) (full bool, err error) {
-	m.DetachCalls(within)
-	full, err = s.sendBatches(m.NextCalls)
-	for b := m.NextCalls(batchSize); len(b) > 0; b = m.NextCalls(batchSize) { // these are left after a failure
+// sendCalls hands each gRPC connection over once its open calls have ended, and waits at most timeout for them. outOfFiles means that the
+// new process cannot open more files. On error it kills the new process.
+func (s *Sender) sendCalls(m *proxy.Handover, timeout time.Duration) (outOfFiles bool, err error) {
+	m.DetachCalls(timeout)
+	outOfFiles, err = s.sendBatches(m.NextCalls)
+	for b := m.NextCalls(batchSize); len(b) > 0; b = m.NextCalls(batchSize) { // Resume the connections that a failure has left detached.
 		resume(b)
 	}
-	return full, err
+	return outOfFiles, err
 }
 
-// passing is an upstream whose notifications go to the new process.
-type passing struct {
+// notificationSource is an upstream whose notifications go to the new process. Each MQTT client's notifications must stay in order.
+// So every batch lists the pending clients, for which the old process may send more, and the new process holds back its newer notifications
+// for those clients. Until the first batch, every client counts as pending (AllPending).
+type notificationSource struct {
 	name string
 	Notifier
-	known exhook.PassedNotifications // what the new process knows to be pending
+	lastSent exhook.PassedNotifications // Only Pending and AllPending are used.
 }
 
-// passNotifications sends what the upstream has now. It returns false if the new process does not take it: then the upstream
+// passNotifications sends the upstream's queued notifications. It returns false if the new process does not take them: then the upstream
 // delivers its notifications itself.
-func (s *Sender) passNotifications(ctx context.Context, p *passing) bool {
+func (s *Sender) passNotifications(ctx context.Context, p *notificationSource) bool {
 	for ctx.Err() == nil {
 		batch := p.TakeNotifications()
-		if len(batch.Notifications) == 0 && batch.AllPending == p.known.AllPending && slices.Equal(batch.Pending, p.known.Pending) {
+		pendingUnchanged := batch.AllPending == p.lastSent.AllPending && slices.Equal(batch.Pending, p.lastSent.Pending)
+		if len(batch.Notifications) == 0 && pendingUnchanged {
 			break
 		}
 		if m, err := s.request(message{Kind: notifications, Upstream: p.name, Notifications: batch}); err != nil || m.Refused {
 			p.KeepNotifications(batch)
 			return false
 		}
-		p.known.Pending, p.known.AllPending = batch.Pending, batch.AllPending
+		p.lastSent.Pending, p.lastSent.AllPending = batch.Pending, batch.AllPending
 	}
 	return true
 }
 
 // Remaining is what the old process still has after [Sender.Complete].
 type Remaining struct {
-	Own       func() int          // its connections
-	Earlier   func() int          // the connections of earlier processes, which may still pass them to it
-	Unserved  func() int          // those of both that are still being set up
-	Stalled   func() bool         // whether a quick stop need not wait for its own work
-	Notifiers map[string]Notifier // by the name of the upstream
+	Own       func() int          // Counts the old process's connections.
+	Earlier   func() int          // Counts the connections of still older processes, which may yet hand them over.
+	Unserved  func() int          // Counts the connections in Own and Earlier that are still being set up.
+	Stalled   func() bool         // True if the old process is delivering no notifications; see [Receiver.Stalled].
+	Notifiers map[string]Notifier // By upstream name.
 }
 
-// Linger serves the new process after [Sender.Complete], until ctx or that process ends, and then closes the channel. It hands late
-// connections over, reports how many are left, and passes on notifications.
+// Linger runs after [Sender.Complete], until ctx or the new process ends, and then closes the channel. It hands over late connections
+// (those whose setup has finished since), reports how many connections are left, and passes on notifications.
 func (s *Sender) Linger(ctx context.Context, r Remaining) {
 	defer s.Close()
-	defer s.settle()
-	var all []*passing
+	defer s.endLateHandover()
+	var sources []*notificationSource
 	for _, name := range s.hooks {
 		if u := r.Notifiers[name]; u != nil {
-			all = append(all, &passing{name: name, Notifier: u, known: exhook.PassedNotifications{AllPending: true}})
+			sources = append(sources, &notificationSource{name: name, Notifier: u, lastSent: exhook.PassedNotifications{AllPending: true}})
 		}
 	}
-	var reported time.Time
+	var lastReport time.Time
 	for ctx.Err() == nil {
-		all = slices.DeleteFunc(all, func(p *passing) bool { return !s.passNotifications(ctx, p) })
-		earlier := r.Earlier() // It is read first, because a connection leaves that count only after it has come here.
-		if s.sendLate(earlier > 0) != nil {
+		sources = slices.DeleteFunc(sources, func(p *notificationSource) bool { return !s.passNotifications(ctx, p) })
+		earlier := r.Earlier() // Read before sendLate, because a connection leaves this count only after it has arrived here.
+		predecessorHasConns := earlier > 0
+		if s.sendLate(predecessorHasConns) != nil {
 			break
 		}
-		if time.Since(reported) >= drainingInterval {
-			if reported = time.Now(); s.Draining(earlier+r.Own(), r.Unserved(), earlier == 0 && r.Stalled()) != nil {
+		if time.Since(lastReport) >= drainingInterval {
+			lastReport = time.Now()
+			// Stalled lets a quick stop of the new process give up waiting for this one. r.Stalled does not cover older processes.
+			total, inSetup, stalled := earlier+r.Own(), r.Unserved(), earlier == 0 && r.Stalled()
+			if err := s.Draining(total, inSetup, stalled); err != nil {
 				break
 			}
 		}
 		pause := drainingInterval
 		switch {
-		case len(all) > 0:
-			pause = passInterval
-		case s.late != nil:
+		case len(sources) > 0:
+			pause = notificationPollInterval
+		case s.lateHandover != nil:
 			pause = retryInterval
 		}
 		beat.Sleep(ctx, pause)
 	}
-	for _, p := range all {
-		p.KeepNotifications(exhook.PassedNotifications{})
+	for _, p := range sources {
+		p.KeepNotifications(exhook.PassedNotifications{}) // Nothing to put back; only resume the deliveries.
 	}
 }

@@ -10,36 +10,39 @@ import (
 // A device on a mobile network may need a minute to connect, and an upgrade must neither wait that long nor cut the device off. So its setup
 // ends in the old process, which then hands the connection over late: after the new process has taken over everything else.
 
-// Settled is closed when [Sender.Linger] hands no more connections over.
-func (s *Sender) Settled() <-chan struct{} { return s.settled }
+// Settled is closed when the late handover, which [Sender.Linger] runs, has ended.
+func (s *Sender) Settled() <-chan struct{} { return s.lateEnded }
 
-// Rejected is closed if the new process has taken late connections and does so no longer, usually because it stops.
-func (s *Sender) Rejected() <-chan struct{} { return s.rejected }
+// Rejected is closed when a late batch is refused or cannot be sent, usually because the new process is shutting down.
+func (s *Sender) Rejected() <-chan struct{} { return s.lateRejected }
 
-// settle ends the late handover, if it has not ended yet.
-func (s *Sender) settle() {
-	s.late = nil
-	s.settleOnce.Do(func() { close(s.settled) })
+// endLateHandover may be called more than once.
+func (s *Sender) endLateHandover() {
+	s.lateHandover = nil
+	s.endLateOnce.Do(func() { close(s.lateEnded) })
 }
 
-// sendLate hands over the connections that have been served since its last call. expected says that an earlier process may still pass
-// connections to this one. After an error the channel cannot be used.
-func (s *Sender) sendLate(expected bool) error {
-	if s.late == nil {
-		s.settle()
+// sendLate hands over the connections whose setup has finished since its last call. After an error, s.options.Channel is unusable.
+//
+// After two upgrades in quick succession, this process may itself still get late connections from its predecessor. predecessorHasConns
+// keeps the late handover open for them.
+func (s *Sender) sendLate(predecessorHasConns bool) error {
+	if inProgress := s.lateHandover != nil; !inProgress {
+		s.endLateHandover()
 		return nil
 	}
-	if time.Since(s.triedLate) < retryInterval { // Each try visits all connections.
+	if time.Since(s.lastLateAttempt) < retryInterval { // Each try visits all connections.
 		return nil
 	}
-	s.triedLate = time.Now()
-	err := s.sendServed()
+	s.lastLateAttempt = time.Now()
+	err := s.sendEstablished()
 	if err != nil {
-		close(s.rejected)
+		close(s.lateRejected)
 	}
-	moreToCome := expected || s.late.Staying()[proxy.StaysConnecting] > 0
+	hasConnsInSetup := func() bool { return s.lateHandover.Staying()[proxy.StaysConnecting] > 0 }
+	moreToCome := predecessorHasConns || hasConnsInSetup()
 	if err != nil || !moreToCome {
-		s.settle()
+		s.endLateHandover()
 	}
 	if err == errRefused {
 		return nil
@@ -47,20 +50,21 @@ func (s *Sender) sendLate(expected bool) error {
 	return err
 }
 
-// sendServed sends the connections that are served now. Its last batch is empty, which asks whether the new process still takes any.
-func (s *Sender) sendServed() error {
+// sendEstablished sends the connections that are fully set up. Its last batch is empty, to ask whether the new process still takes any.
+func (s *Sender) sendEstablished() error {
 	for {
-		b := s.late.Next(batchSize)
+		b := s.lateHandover.Next(batchSize)
 		if err := s.sendLateBatch(b); err != nil || len(b) == 0 {
 			return err
 		}
 	}
 }
 
-// sendLateBatch differs from sendBatch in that the new process, which has all other clients by now, must survive a failure. It may
-// therefore serve the batch, whatever step has failed, and this process must not.
+// sendLateBatch is like sendBatch, but does not kill the new process after a failure, because that process has all other clients by now.
+// Since the new process keeps running, it may be serving the batch after any error except a refusal. So this process resumes only a refused
+// batch, and closes the connections after other errors.
 func (s *Sender) sendLateBatch(b []*proxy.Detached) error {
-	err := s.offer(b)
+	err := s.transferBatch(b)
 	if err == errRefused {
 		resume(b)
 		return err

@@ -13,13 +13,13 @@ import (
 // protocolVersion is part of hello. New fields, and new kinds of messages that can be ignored, do not change it.
 const protocolVersion = 1
 
-// kind says what a message is. The values are part of the protocol.
+// kind says what a message is. The values are part of the protocol. The package comment shows their order and direction.
 type kind string
 
 const (
 	hello    kind = "hello"
-	prepare  kind = "prepare" // only to a process that takes calls
-	batch    kind = "batch"   // Count connections follow: each a [proxy.SavedConn], with its descriptors
+	prepare  kind = "prepare" // Get ready for gRPC connections. Sent only if the new process can adopt them.
+	batch    kind = "batch"   // It is followed by message.Count connections, each a [proxy.SavedConn] with its descriptors.
 	received kind = "received"
 	adopt    kind = "take over"
 	adopted  kind = "taken over"
@@ -36,10 +36,10 @@ type message struct {
 	Receiver  proxy.Receiver // hello
 	Hooks     []string       // hello: the upstreams that wait for the notifications of the old process
 	TakesLate bool           // hello: batches may follow complete
-	NoGossip  bool           // hello: the new process is no member, so the old one has to leave; false from older versions
+	NoGossip  bool           // hello: the new process has no gossip, so the old one must leave the cluster; false from older versions
 	Count     int            // batch, draining
 	Unserved  int            // draining: those of Count that are still being set up
-	Stalled   bool           // draining: a quick stop need not wait for what is left; false from older versions
+	Stalled   bool           // draining: no notifications are being delivered, and no older process has connections; false from older versions
 	Refused   bool           // received: the old process keeps the batch
 	Final     Final          // complete
 
@@ -66,8 +66,8 @@ const (
 	retryInterval = 100 * time.Millisecond
 	// drainingInterval is the time between two reports of how many connections the old process has left.
 	drainingInterval = time.Second
-	// answerTimeout is how long the other process may take to answer. A busy host can delay it, but it does not wait for anything.
-	answerTimeout = 10 * time.Second
+	// responseTimeout is how long the other process may take to respond. It allows for a busy host, and exceeds prepareTimeout.
+	responseTimeout = 10 * time.Second
 	// maxMoveWait is how long unfinished live moves are waited for. It is a little more than the default of connack_timeout.
 	maxMoveWait = 35 * time.Second
 )

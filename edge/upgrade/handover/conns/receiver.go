@@ -18,36 +18,39 @@ import (
 // ReceiverOptions configure a [Receiver]. The functions are called by Run.
 type ReceiverOptions struct {
 	Channel  *upgrade.Channel
-	Receiver func() proxy.Receiver                      // what this process can adopt
-	Hooks    func() []string                            // the upstreams that take notifications; may be nil
-	Adopt    func(m proxy.SavedConn, files []int) error // serves a connection from now on; it owns the descriptors
-	Complete func(Final)                                // only late connections follow
-	Draining func(n, unserved int)                      // the old process still has that many; some are still being set up
+	Receiver func() proxy.Receiver                      // Lists the listeners, upstreams and features that this process has.
+	Hooks    func() []string                            // Lists the upstreams that take notifications (queued hook calls). May be nil.
+	Adopt    func(m proxy.SavedConn, files []int) error // Serves a connection, and takes ownership of the descriptors.
+	Complete func(Final)                                // Called when the main handover has ended.
+	Draining func(n, inSetup int)                       // Gets how many connections the old process has, and how many are in setup (unserved).
 	Logger   *slog.Logger
 
 	// NoGossip says that this process does not take the place of the old one in gossip. It may be nil.
 	NoGossip func() bool
 
-	// Unkillable says that this process may still run when the old one has given it up. The end of the channel then does not show that the
-	// old process has ended, so a batch is only served when that has said so.
+	// Unkillable says that the old process cannot kill this one, which is in another container. Normally an old process that aborts the
+	// upgrade kills this one first. So a closed channel means that it has exited, and a received batch is served. With Unkillable, it may
+	// instead have aborted and resumed the batch, so a batch is served only after the adopt message.
 	Unkillable bool
 
-	// These take the place of Receiver and Adopt after Complete. If they are nil, the old process keeps its late connections.
-	TakesLate   func() bool // false once this process stops
+	// Late connections are those that the old process was still setting up at Complete. For them, these functions replace Receiver and
+	// Adopt. If the functions are nil, the old process keeps such connections.
+	TakesLate   func() bool // False once this process is shutting down.
 	AcceptsLate func(*proxy.SavedConn) bool
 	AdoptLate   func(m proxy.SavedConn, files []int) error
 
-	// These are only called if Receiver or Hooks offer something for gRPC.
-	Prepare       func(context.Context, Preparation)                           // returns when gRPC connections may come, at the latest when the context ends
-	Notifications func(upstream string, batch exhook.PassedNotifications) bool // false: the old process keeps the batch
+	// These are only called if Receiver or Hooks offer something for gRPC. Prepare returns when this process is ready for gRPC connections,
+	// or when the context ends. If Notifications returns false, the old process keeps the batch.
+	Prepare       func(context.Context, Preparation)
+	Notifications func(upstream string, batch exhook.PassedNotifications) (accepted bool)
 }
 
-// Receiver adopts the connections of the old process.
+// Receiver runs in the new process of an upgrade, and adopts the connections of the old process.
 type Receiver struct {
 	options  ReceiverOptions
 	ended    chan struct{}
 	complete bool         // The batches that follow are late.
-	stalls   atomic.Int32 // how many reports in a row have said that the old process is stalled
+	stalls   atomic.Int32 // Consecutive draining messages with Stalled set.
 }
 
 // NewReceiver returns a receiver that has not begun.
@@ -58,8 +61,9 @@ func NewReceiver(o ReceiverOptions) *Receiver {
 // Ended is closed when Run has returned.
 func (r *Receiver) Ended() <-chan struct{} { return r.ended }
 
-// Stalled reports whether the old process only has work that a quick stop gives up. One report is not enough, because work can seem stalled
-// at the moment when it resumes.
+// Stalled reports whether the old process is delivering no notifications, and no older process has connections. A quick stop (the default
+// shutdown) of this process may then give up waiting for it. Two reports in a row must say so, because delivery can seem stalled at the
+// moment when it resumes.
 func (r *Receiver) Stalled() bool { return r.stalls.Load() > 1 }
 
 func (r *Receiver) countStall(stalled bool) {
@@ -78,7 +82,7 @@ func (r *Receiver) Run(ctx context.Context) {
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	held, err := r.receive(ctx)
 	if ctx.Err() != nil {
-		discard(held) // the old process serves them again
+		discard(held) // The old process serves them again.
 		return
 	}
 	if closedByPeer(err) && !r.options.Unkillable {
@@ -98,14 +102,14 @@ func closedByPeer(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, unix.EPIPE) || errors.Is(err, unix.ECONNRESET)
 }
 
-// arrival is a connection that was received and is not served yet.
-type arrival struct {
+// receivedConn is a connection that is not served yet.
+type receivedConn struct {
 	proxy.SavedConn
 	files []int
 }
 
-// wantedFiles returns how many descriptors the connection has. One for gRPC has no endpoint.
-func (a *arrival) wantedFiles() int {
+// expectedFiles counts the client's socket and, except for a gRPC connection, the socket to the endpoint.
+func (a *receivedConn) expectedFiles() int {
 	if a.Calls != nil {
 		return 1
 	}
@@ -113,7 +117,7 @@ func (a *arrival) wantedFiles() int {
 }
 
 // receive handles messages until an error. It returns the connections that it has received and not adopted.
-func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
+func (r *Receiver) receive(ctx context.Context) (held []receivedConn, err error) {
 	c := r.options.Channel
 	greeting := message{Kind: hello, Version: protocolVersion, Receiver: r.options.Receiver(), TakesLate: r.options.AdoptLate != nil}
 	greeting.NoGossip = r.options.NoGossip != nil && r.options.NoGossip()
@@ -128,8 +132,8 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 		}
 		switch m.Kind {
 		case prepare:
-			within, cancel := context.WithTimeout(ctx, prepareWithin)
-			r.options.Prepare(within, m.Preparation)
+			prepareCtx, cancel := context.WithTimeout(ctx, prepareTimeout)
+			r.options.Prepare(prepareCtx, m.Preparation)
 			cancel()
 			err = c.Send(message{Kind: received}, nil)
 		case notifications:
@@ -156,18 +160,18 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 	return held, err
 }
 
-// receiveBatch receives n connections. It refuses them all if this process cannot open more files, or has no place for a late one.
-func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error) {
+// receiveBatch receives n connections. It refuses them all if this process cannot open more files, or cannot adopt a late one.
+func (r *Receiver) receiveBatch(n int) (held []receivedConn, refused bool, err error) {
 	refused = r.complete && !r.options.TakesLate()
 	for range n {
-		var a arrival
+		var a receivedConn
 		a.files, err = r.options.Channel.Receive(&a.SavedConn)
 		switch {
 		case errors.Is(err, upgrade.ErrFilesLost):
 			refused = true
 			continue
-		case err == nil && len(a.files) != a.wantedFiles():
-			err = fmt.Errorf("a connection arrived with %d file descriptors instead of %d", len(a.files), a.wantedFiles())
+		case err == nil && len(a.files) != a.expectedFiles():
+			err = fmt.Errorf("a connection arrived with %d file descriptors instead of %d", len(a.files), a.expectedFiles())
 		case err == nil && r.complete && !r.options.AcceptsLate(&a.SavedConn):
 			refused = true
 		}
@@ -185,7 +189,7 @@ func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error)
 }
 
 // adopt serves the connections.
-func (r *Receiver) adopt(held []arrival) {
+func (r *Receiver) adopt(held []receivedConn) {
 	adopt := r.options.Adopt
 	if r.complete {
 		adopt = r.options.AdoptLate
@@ -197,8 +201,8 @@ func (r *Receiver) adopt(held []arrival) {
 	}
 }
 
-// discard closes the descriptors of this process. The old one has others for the same sockets.
-func discard(held []arrival) {
+// discard closes the descriptors of this process. The old process has its own for the same sockets.
+func discard(held []receivedConn) {
 	for _, a := range held {
 		for _, fd := range a.files {
 			unix.Close(fd)

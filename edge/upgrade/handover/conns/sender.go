@@ -17,7 +17,7 @@ import (
 // ErrCannotReceive is returned by [Connect] if the new process is of a version that cannot adopt connections.
 var ErrCannotReceive = errors.New("the new version cannot take over connections")
 
-// errRefused means that the new process cannot have more connections, but works otherwise.
+// errRefused means that the new process has refused a batch, but still works: it is out of files, or cannot adopt a late connection.
 var errRefused = errors.New("the new process cannot open more files")
 
 // SenderOptions configure a [Sender].
@@ -27,7 +27,7 @@ type SenderOptions struct {
 	Sent    func(total int) // called after each batch
 }
 
-// Sender hands the connections of this process over to the new one. Its methods must not be called concurrently.
+// Sender hands this process's connections over to the new process of an upgrade. Its methods must not be called concurrently.
 type Sender struct {
 	options  SenderOptions
 	receiver proxy.Receiver
@@ -35,18 +35,19 @@ type Sender struct {
 	noGossip bool
 	sent     int
 
-	takesLate  bool
-	late       *proxy.Handover // nil unless connections are to be handed over late
-	triedLate  time.Time
-	settled    chan struct{}
-	rejected   chan struct{}
-	settleOnce sync.Once
+	// Late connections are those still being set up at Complete. Linger hands them over afterwards; see late.go.
+	takesLate       bool            // The new process accepts them.
+	lateHandover    *proxy.Handover // Nil unless the late handover is in progress.
+	lastLateAttempt time.Time
+	lateEnded       chan struct{}
+	lateRejected    chan struct{}
+	endLateOnce     sync.Once
 }
 
-// Connect waits until the new process is ready to adopt connections. It does not kill it.
+// Connect waits until the new process is ready to adopt connections. Unlike Send, it does not kill that process on error.
 func Connect(o SenderOptions) (*Sender, error) {
 	c := o.Channel
-	c.SetDeadline(time.Now().Add(answerTimeout))
+	c.SetDeadline(time.Now().Add(responseTimeout))
 	m, err := expect(c, hello)
 	switch {
 	case errors.Is(err, io.EOF):
@@ -58,30 +59,30 @@ func Connect(o SenderOptions) (*Sender, error) {
 	}
 	return &Sender{
 		options: o, receiver: m.Receiver, hooks: m.Hooks, noGossip: m.NoGossip, takesLate: m.TakesLate,
-		settled: make(chan struct{}), rejected: make(chan struct{}),
+		lateEnded: make(chan struct{}), lateRejected: make(chan struct{}),
 	}, nil
 }
 
-// LeavesGossip reports whether the new process is known to be no member of gossip. s may be nil.
+// LeavesGossip reports whether this process must leave the gossip cluster, because the new process runs without gossip. s may be nil.
 func (s *Sender) LeavesGossip() bool { return s != nil && s.noGossip }
 
-// SendAll hands over the connections of the listeners that are ready now, and for the time of settle those that are still being set up.
-// gRPC connections come last, and may wait as long again for their open calls. Errors are those of [Sender.Send].
-func (s *Sender) SendAll(ctx context.Context, listeners []*proxy.Listener, settle time.Duration) (Final, error) {
+// SendAll hands over the listeners' connections. It waits up to timeout for connections that are still being set up. gRPC connections come
+// last, and get a second timeout to finish their open calls. Errors are those of [Sender.Send].
+func (s *Sender) SendAll(ctx context.Context, listeners []*proxy.Listener, timeout time.Duration) (Final, error) {
 	m := proxy.NewHandover(listeners, s.receiver)
-	full, err := s.sendSettling(ctx, m, settle)
-	if err == nil && !full {
-		full, err = s.sendCalls(m, settle)
+	outOfFiles, err := s.sendWithRetries(ctx, m, timeout)
+	if err == nil && !outOfFiles {
+		outOfFiles, err = s.sendCalls(m, timeout)
 	}
 	if err != nil {
 		return Final{}, err
 	}
 	final := Final{Moved: s.sent, Staying: m.Staying()}
-	if s.takesLate && !full {
-		s.late = m
+	if s.takesLate && !outOfFiles {
+		s.lateHandover = m
 	}
-	if full {
-		final.Staying = map[string]int{"files": 0}
+	if outOfFiles {
+		final.Staying = map[string]int{"files": 0} // The keys are reasons.
 		for _, l := range listeners {
 			final.Staying["files"] += l.Stats().Active
 		}
@@ -89,32 +90,36 @@ func (s *Sender) SendAll(ctx context.Context, listeners []*proxy.Listener, settl
 	return final, nil
 }
 
-// sendSettling repeats [Sender.Send] while connections are being set up, for at most settle. Live moves get longer, because their clients are
-// connected, and no new ones begin during an upgrade.
-func (s *Sender) sendSettling(ctx context.Context, m *proxy.Handover, settle time.Duration) (full bool, err error) {
-	for began, limit := time.Now(), settle; ; {
+// sendWithRetries repeats [Sender.Send] while connections are being set up, until timeout. It waits longer, up to maxMoveWait, for live
+// moves of clients to another node, because these clients are already connected, and no new move begins during an upgrade.
+func (s *Sender) sendWithRetries(ctx context.Context, m *proxy.Handover, timeout time.Duration) (outOfFiles bool, err error) {
+	for began, limit := time.Now(), timeout; ; {
 		if m.Moving() {
 			limit = max(limit, min(time.Since(began)+time.Second, maxMoveWait))
 		}
-		if full, err = s.Send(m); full || err != nil || m.Staying()[proxy.StaysConnecting] == 0 || ctx.Err() != nil || time.Since(began) > limit {
-			return full, err
+		if outOfFiles, err = s.Send(m); outOfFiles || err != nil {
+			return outOfFiles, err
+		}
+		noneInSetup := m.Staying()[proxy.StaysConnecting] == 0
+		if noneInSetup || ctx.Err() != nil || time.Since(began) > limit {
+			return false, nil
 		}
 		beat.Sleep(ctx, retryInterval)
 	}
 }
 
-// Send hands over the connections that m returns. full reports that the new process cannot open more files, so that the others stay.
-// After an error the new process is dead: connections that it has adopted are lost, and this process serves the others.
-func (s *Sender) Send(m *proxy.Handover) (full bool, err error) { return s.sendBatches(m.Next) }
+// Send hands over the connections that m returns. outOfFiles means that the new process cannot open more files, so the rest stay here.
+// On error Send kills the new process: connections that it has adopted are lost, and this process serves the others.
+func (s *Sender) Send(m *proxy.Handover) (outOfFiles bool, err error) { return s.sendBatches(m.Next) }
 
-func (s *Sender) sendBatches(next func(n int) []*proxy.Detached) (full bool, err error) {
+func (s *Sender) sendBatches(next func(n int) []*proxy.Detached) (outOfFiles bool, err error) {
 	for b := next(batchSize); len(b) > 0; b = next(batchSize) {
 		err := s.sendBatch(b)
 		if err == errRefused {
 			return true, nil
 		}
 		if err != nil {
-			return false, s.failed(err)
+			return false, s.handoverError(err)
 		}
 		s.sent += len(b)
 		s.options.Sent(s.sent)
@@ -122,21 +127,23 @@ func (s *Sender) sendBatches(next func(n int) []*proxy.Detached) (full bool, err
 	return false, nil
 }
 
+// sendBatch hands a batch over in two steps, so that the processes never both serve a connection. The new process first receives the
+// batch, and serves it only after the adopt message. Until that message is sent, this process can still resume the batch.
 func (s *Sender) sendBatch(b []*proxy.Detached) error {
-	err := s.offer(b)
+	err := s.transferBatch(b)
 	if err == nil {
 		err = s.options.Channel.Send(message{Kind: adopt}, nil)
 	}
 	if err != nil {
 		if err != errRefused {
-			s.options.Kill() // first, so that it cannot serve them too
+			s.options.Kill() // Kill before resuming, so that only one process serves the batch.
 		}
 		resume(b)
 		return err
 	}
 	if _, err := expect(s.options.Channel, adopted); err != nil {
 		s.options.Kill()
-		for _, c := range b { // it may have received or sent a part of a packet
+		for _, c := range b { // The new process may have read or written part of a packet, so they cannot resume.
 			c.Close(reason.Shutdown)
 		}
 		s.sent += len(b) // They are lost like those of the earlier batches.
@@ -154,9 +161,9 @@ func resume(b []*proxy.Detached) {
 	}
 }
 
-// offer returns when the new process has received the batch.
-func (s *Sender) offer(b []*proxy.Detached) error {
-	s.options.Channel.SetDeadline(time.Now().Add(answerTimeout))
+// transferBatch returns when the new process has received the batch, which it does not serve yet.
+func (s *Sender) transferBatch(b []*proxy.Detached) error {
+	s.options.Channel.SetDeadline(time.Now().Add(responseTimeout))
 	if err := s.options.Channel.Send(message{Kind: batch, Count: len(b)}, nil); err != nil {
 		return err
 	}
@@ -172,15 +179,15 @@ func (s *Sender) offer(b []*proxy.Detached) error {
 	return err
 }
 
-// Complete tells the new process that it has all connections but the late ones. It returns when the new process knows f. After an error the new
-// process is dead.
-func (s *Sender) Complete(f Final) error { return s.require(message{Kind: complete, Final: f}) }
+// Complete tells the new process that it has all connections but the late ones. It returns when that process has received f. On error it
+// kills the new process.
+func (s *Sender) Complete(f Final) error { return s.requestOrKill(message{Kind: complete, Final: f}) }
 
-// require is request for a message without which the upgrade fails. After an error the new process is dead.
-func (s *Sender) require(m message) error {
+// requestOrKill sends a message without which the upgrade fails.
+func (s *Sender) requestOrKill(m message) error {
 	if _, err := s.request(m); err != nil {
 		s.options.Kill()
-		return s.failed(err)
+		return s.handoverError(err)
 	}
 	return nil
 }
@@ -188,15 +195,15 @@ func (s *Sender) require(m message) error {
 // request sends a message, and waits until the new process has received it.
 func (s *Sender) request(m message) (message, error) {
 	c := s.options.Channel
-	c.SetDeadline(time.Now().Add(answerTimeout))
+	c.SetDeadline(time.Now().Add(responseTimeout))
 	if err := c.Send(m, nil); err != nil {
 		return message{}, err
 	}
 	return expect(c, received)
 }
 
-// failed explains an error after which the new process is dead.
-func (s *Sender) failed(err error) error {
+// handoverError wraps an error for which the new process was killed.
+func (s *Sender) handoverError(err error) error {
 	if errors.Is(err, io.EOF) {
 		err = errors.New("the process exited: see the log")
 	}
@@ -205,9 +212,9 @@ func (s *Sender) failed(err error) error {
 
 // Draining tells the new process how many connections are left here, how many of them are still being set up, and whether all work is
 // stalled. An error means that the new process has ended.
-func (s *Sender) Draining(n, unserved int, stalled bool) error {
-	s.options.Channel.SetDeadline(time.Now().Add(answerTimeout))
-	return s.options.Channel.Send(message{Kind: draining, Count: n, Unserved: unserved, Stalled: stalled}, nil)
+func (s *Sender) Draining(n, inSetup int, stalled bool) error {
+	s.options.Channel.SetDeadline(time.Now().Add(responseTimeout))
+	return s.options.Channel.Send(message{Kind: draining, Count: n, Unserved: inSetup, Stalled: stalled}, nil)
 }
 
 // Close ends the channel.
