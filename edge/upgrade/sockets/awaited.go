@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 )
 
-// Awaited is an address of the configuration that another process has. It is part of the handover between processes.
+// Awaited is a configured address on which another process still listens. It is part of the handover state.
 type Awaited struct {
 	Role Role   `json:"role"`
 	Key  string `json:"-"` // The configuration key, such as "listeners.mqtt.bind".
@@ -26,12 +26,12 @@ func (a Awaited) listen() (*net.TCPListener, error) {
 	return proxy.Listen(a.Addr)
 }
 
-// Awaits reports whether the address is in the list; "" is any of the role.
+// Awaits reports whether the address is in the list; "" matches any address of the role.
 func Awaits(list []Awaited, r Role, addr string) bool {
 	return slices.ContainsFunc(list, func(a Awaited) bool { return a.Role == r && (addr == "" || a.Addr == addr) })
 }
 
-// Free reports whether no process has the address. Any other error is left to the one who opens it.
+// Free reports whether no process has the address. Errors other than EADDRINUSE count as free, so that the real open reports them.
 func (a Awaited) Free() bool {
 	l, err := a.listen()
 	if err != nil {
@@ -49,7 +49,8 @@ func (a Awaited) Free() bool {
 	return true
 }
 
-// Claim adds the socket of an address to the set if the address is free, so that its clients wait until they are served. The member of gossip opens its own.
+// Claim adds the socket of an address to the set if the address is free, so that its clients queue until they are served. Gossip opens its
+// own sockets, so for gossip Claim only tests the address.
 func (s *Set) Claim(a Awaited) bool {
 	if a.Role == GossipStreams {
 		return a.Free()

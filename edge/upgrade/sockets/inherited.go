@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 )
 
-// Role is what a socket is for. It is part of the handover between processes.
+// Role is what a socket is for. The values are part of the handover state.
 type Role string
 
 const (
@@ -22,22 +22,22 @@ const (
 	GossipStreams Role = "gossip tcp"
 	GossipPackets Role = "gossip udp"
 	Connections   Role = "connections" // the channel on which connections are handed over; it does not listen
-	Systemd       Role = "systemd"     // a listener or the admin address: whichever it fits
+	Systemd       Role = "systemd"     // from socket activation, for a listener or the admin address
 )
 
-// AdminName is how the socket of the admin address is named in a socket unit. A listener of that name comes first.
+// AdminName is the FileDescriptorName= of the admin address in a systemd socket unit. A listener called "admin" takes precedence.
 const AdminName = "admin"
 
-// Inherited is a socket that this process was given: by the process before it, for the first configuration alone, or by systemd, which holds it for as long as
-// the process lives.
+// Inherited is a socket that this process got from the previous process of an upgrade, or from systemd. The previous process's sockets are
+// available until the first configuration has been applied. systemd's sockets stay available for reloads.
 type Inherited struct {
 	Role Role
-	Key  string // what the process before knew it by, or the name that systemd gave it
-	Addr string // where it listens; empty: it is no listening TCP socket
+	Key  string // The previous process's key for the socket, or its name in systemd.
+	Addr string // Empty unless it is a listening TCP socket.
 	File *os.File
 }
 
-// Held reports whether another process has the socket, too, so that clients in its queue are not lost. A nil socket was opened by this process.
+// Held reports whether systemd also holds the socket, so that queued clients survive its close. s is nil if the socket was not inherited.
 func (s *Inherited) Held() bool { return s != nil && s.Role == Systemd }
 
 // Listen returns another listener on the socket.
@@ -86,16 +86,19 @@ func Pass(h *handover.State, r Role, key string, socket syscall.Conn) error {
 	return err
 }
 
-// Find returns the socket for an address, or nil: the one that the process before knew by the key, or of systemd's the one with the address, or else the one
-// that is named after the owner, if possible with the port.
-func (s *Set) Find(r Role, owner, key, addr string, taken []*Inherited) *Inherited {
-	for _, fits := range []func(*Inherited) bool{
+// Find returns the inherited socket for addr, or nil. listenerName may also be [AdminName]. Find skips the sockets inUse, and prefers:
+//
+//  1. the previous process's socket with this role, and this key or address
+//  2. a systemd socket with this address
+//  3. a systemd socket named listenerName, if possible with the same port
+func (s *Set) Find(r Role, listenerName, key, addr string, inUse []*Inherited) *Inherited {
+	for _, matches := range []func(*Inherited) bool{
 		func(s *Inherited) bool { return s.Role == r && (s.Key == key || s.Addr == addr) },
 		func(s *Inherited) bool { return s.Role == Systemd && sameAddress(s.Addr, addr) },
-		func(s *Inherited) bool { return s.Role == Systemd && s.Key == owner && samePort(s.Addr, addr) },
-		func(s *Inherited) bool { return s.Role == Systemd && s.Key == owner },
+		func(s *Inherited) bool { return s.Role == Systemd && s.Key == listenerName && samePort(s.Addr, addr) },
+		func(s *Inherited) bool { return s.Role == Systemd && s.Key == listenerName },
 	} {
-		i := slices.IndexFunc(s.all, func(s *Inherited) bool { return s.Addr != "" && !slices.Contains(taken, s) && fits(s) })
+		i := slices.IndexFunc(s.all, func(s *Inherited) bool { return s.Addr != "" && !slices.Contains(inUse, s) && matches(s) })
 		if i >= 0 {
 			return s.all[i]
 		}
@@ -103,7 +106,7 @@ func (s *Set) Find(r Role, owner, key, addr string, taken []*Inherited) *Inherit
 	return nil
 }
 
-// File returns the file of a part of gossip, or nil.
+// File returns the file with this role and key, such as gossip's UDP socket, or nil.
 func (s *Set) File(r Role, key string) *os.File {
 	for _, one := range s.all {
 		if one.Role == r && one.Key == key {
@@ -124,8 +127,8 @@ func (s *Set) Release() {
 	})
 }
 
-// Settle is called once a configuration uses what it needs of the sockets. It releases the others and warns of systemd's that are not used: their clients would
-// wait for an answer that never comes.
+// Settle is called after a configuration has been applied. It calls [Set.Release], which is safe for used sockets, because their users have
+// duplicates. It warns about unused systemd sockets, whose clients would never get a response.
 func (s *Set) Settle(used []*Inherited, log *slog.Logger) {
 	for _, one := range s.all {
 		if one.Role == Listener && !slices.Contains(used, one) {
