@@ -47,7 +47,7 @@ func Record(t testing.TB, messages ...Message) []byte {
 
 // Replay is a process that sends a stream, ignores the responses, and ends.
 type Replay struct {
-	// Channel is the end of the process under test.
+	// Channel is the side of the channel that the process under test uses.
 	Channel *upgrade.Channel
 
 	running sync.WaitGroup
