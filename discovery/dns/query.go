@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 var errEmpty = errors.New("the DNS response contains no usable address")
@@ -40,11 +42,12 @@ func (s *Source) query(ctx context.Context, targets *hosts) ([]*net.SRV, error) 
 
 // endpoints returns the sorted endpoints of the records. It also returns an error if some are missing or may be out of date.
 func (s *Source) endpoints(records []*net.SRV, targets *hosts) (endpoints []balancer.Endpoint, err error) {
-	bestPriority := slices.MinFunc(records, func(a, b *net.SRV) int { return cmp.Compare(a.Priority, b.Priority) }).Priority
+	records = slicesx.Filter(records, isAvailable)
+	bestPriority := uint16(math.MaxUint16)
 	for _, r := range records {
-		if !isAvailable(r) {
-			continue
-		}
+		bestPriority = min(bestPriority, r.Priority)
+	}
+	for _, r := range records {
 		e := balancer.Endpoint{Weight: max(uint32(r.Weight), 1), Backup: r.Priority != bestPriority, Source: "dns"}
 		ips, failure := targets.addresses(r.Target)
 		if s.o.Type == SRV {

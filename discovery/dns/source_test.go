@@ -244,3 +244,12 @@ func TestEndpointsAreOnlyInheritedForTheSameName(t *testing.T) {
 		release()
 	}
 }
+
+func TestARecordWithoutAServiceDoesNotMakeTheOthersBackups(t *testing.T) {
+	s := serve(t)
+	s.set("_mqtt._tcp.test.", srv("gone.test.", 0, 10, 0), srv("a.test.", 1883, 20, 0), srv("b.test.", 1883, 30, 0))
+	s.set("a.test.", a("10.0.0.1"))
+	s.set("b.test.", a("10.0.0.2"))
+	r := run(t, dns.Options{Name: "_mqtt._tcp.test.", Type: dns.SRV, Resolver: s.addr})
+	r.next(t, "10.0.0.1:1883 x1", "10.0.0.2:1883 x1 backup")
+}
