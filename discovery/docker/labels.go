@@ -217,7 +217,7 @@ func (s *serviceSpec) setTag(name, value string) error {
 	if err := printable(name, maxTag); err != nil {
 		return err
 	}
-	if err := printable(value+".", maxValue+1); err != nil { // The dot lets an empty value pass.
+	if err := printable(value, maxValue); err != nil && value != "" { // Unlike a name, a tag's value may be empty.
 		return err
 	}
 	if s.tags == nil {

@@ -48,6 +48,7 @@ func TestALabelThatIsWrongIsNamedWithWhatWouldBeRight(t *testing.T) {
 		"mqedge.check=http:1/a b":                    "is not a valid URL path",
 		"mqedge.check.interval=5":                    "is not a duration from 100ms to 1h",
 		"mqedge.check.fall=0":                        "is not a number from 1 to 65535",
+		"mqedge.tags.a=" + strings.Repeat("x", 257):  "the value has 257 bytes, which exceeds the maximum of 256",
 		"mqedge.tags.=x":                             "label mqedge.tags.: the value is empty",
 		"mqedge.service=" + strings.Repeat("x", 129): "the value has 129 bytes, which exceeds the maximum of 128",
 	} {
