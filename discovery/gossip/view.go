@@ -15,9 +15,9 @@ const (
 	// leftShown is how long a withdrawn endpoint is listed as Left.
 	leftShown = time.Minute
 
-	// An endpoint that keeps appearing and disappearing is held back: it is not used for a while. Its first maxFlaps appearances are free.
-	// A further one starts a hold if the latest maxFlaps appearances lie within flapWindow, or if a hold is still running. Holds double
-	// from minHold to maxHold. The count and the length of the hold are reset after flapMemory without an appearance.
+	// An endpoint that keeps appearing and disappearing is held back: it is not used for a while. A hold starts when it has appeared more
+	// than maxFlaps times within flapWindow, or appears during a hold. Holds double from minHold to maxHold. The count and the length of
+	// the hold are reset after flapMemory without an appearance.
 	flapWindow = time.Minute
 	maxFlaps   = 3
 	minHold    = 10 * time.Second
@@ -184,8 +184,9 @@ func (h *history) activate(now time.Time) {
 	if len(h.appearances) <= maxFlaps {
 		return
 	}
+	oldest := h.appearances[0]
 	h.appearances = h.appearances[1:]
-	if now.Sub(h.appearances[0]) <= flapWindow || now.Before(h.heldUntil) {
+	if now.Sub(oldest) <= flapWindow || now.Before(h.heldUntil) {
 		h.hold = min(max(2*h.hold, minHold), maxHold)
 		h.heldUntil = now.Add(h.hold)
 	}

@@ -185,6 +185,20 @@ func TestAnEndpointThatIsRestartedTwiceAMinuteIsNotHeldBack(t *testing.T) {
 	}
 }
 
+func TestThreeAppearancesInAMinuteAreNoFlappingAfterAnEarlierOne(t *testing.T) {
+	d := newDesk(t)
+	d.joins("a~1", 2)
+	for _, uptime := range []time.Duration{4 * time.Minute, 10 * time.Second, 10 * time.Second, 10 * time.Second} {
+		d.says("a~1", at("emqx", "10.0.0.1:1883")...)
+		d.sees("10.0.0.1:1883")
+		d.now = d.now.Add(uptime)
+		d.says("a~1")
+		d.sees("10.0.0.1:1883 left")
+	}
+	d.says("a~1", at("emqx", "10.0.0.1:1883")...)
+	d.sees("10.0.0.1:1883 held")
+}
+
 func TestAFlappingEndpointIsHeldBack(t *testing.T) {
 	d := newDesk(t)
 	d.joins("a~1", 2)
