@@ -45,7 +45,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.log.Info("gossip started", "name", n.name, "bind", n.bind, "advertise", n.catalog.ownAddr, "encrypted", n.Encrypted())
 
 	var wg sync.WaitGroup
-	working, stop := context.WithCancel(ctx)
+	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // Its end starts the last write of the state file.
 	for range senders {
 		wg.Go(func() { n.sendQueued(working) })
 	}

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/netip"
@@ -58,6 +59,41 @@ func TestTheStateFileKeepsSharedRecordsExceptSecrets(t *testing.T) {
 		o.Label = "another cluster"
 		wantDrains(t, restored(t, o))
 	})
+}
+
+func TestAStopDuringASaveIsFollowedByAnotherSave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		saves := 0
+		new(stateFile).saveRegularly(ctx, func() error {
+			saves++
+			stop()
+			return nil
+		})
+		if saves != 2 {
+			t.Errorf("the state was saved %d times, want once during the stop and once after it", saves)
+		}
+	})
+}
+
+// The order of the node's goroutines at a stop is random, so this test takes several rounds.
+func TestARecordThatIsWrittenDuringAStopIsSaved(t *testing.T) {
+	for range 20 {
+		inMemory(t, func(t *testing.T, m *memory) {
+			o := Options{StateFile: filepath.Join(t.TempDir(), "state")}
+			n := m.start(t, o)
+			<-n.Joined()
+			synctest.Wait()
+			must.Succeed(t, n.save())
+
+			n.mu.Lock() // The node cannot notice the record before it notices the stop.
+			n.end()
+			write(t, n, drain("last", "{}"), time.Hour)
+			n.mu.Unlock()
+			n.kill()
+			wantDrains(t, restored(t, o), "last={}")
+		})
+	}
 }
 
 func TestTheStateFileOfAReleasedVersionIsRead(t *testing.T) {

@@ -72,14 +72,15 @@ func parseState(data []byte) (savedState, error) {
 	return saved, nil
 }
 
-// saveRegularly calls save at each saveInterval, and when ctx ends unless a save is in progress then. A repeated failure is logged once.
+// saveRegularly calls save at each saveInterval, and once more after ctx has ended. A repeated failure is logged once.
 func (f *stateFile) saveRegularly(ctx context.Context, save func() error) {
 	ticker := time.NewTicker(saveInterval)
 	defer ticker.Stop()
 	var failure string
-	for {
+	for stopped := false; !stopped; {
 		select {
 		case <-ctx.Done():
+			stopped = true
 		case <-ticker.C:
 		}
 		err := f.written.Set(save())
@@ -89,9 +90,6 @@ func (f *stateFile) saveRegularly(ctx context.Context, save func() error) {
 		failure = ""
 		if err != nil {
 			failure = err.Error()
-		}
-		if ctx.Err() != nil {
-			return
 		}
 	}
 }
