@@ -100,15 +100,15 @@ func (im *importer) soKeepalive(d *directive, value string) time.Duration {
 		kernelKeepAlive = 2 * time.Hour
 		maxKeepAlive    = 9 * time.Hour // The maximum of tcp.keepalive.
 	)
-	idle, rest, parts := strings.Cut(value, ":")
+	idle, rest, hasColon := strings.Cut(value, ":")
 	switch {
-	case value == "on" || parts && idle == "":
+	case value == "on" || hasColon && idle == "":
 		return kernelKeepAlive
 	case value == "off":
 		return 0
 	}
 	t, ok := parseTime(idle)
-	if !parts || !ok || t < time.Second {
+	if !ok || t < time.Second {
 		im.note(d, "so_keepalive=%s is skipped, because the value is not valid", convert.Quote(value))
 		return 0
 	}
