@@ -85,8 +85,8 @@ func (f ListFormat[T]) read(file string, text io.ReaderAt, v filecache.Version, 
 	c := &listfile.Content[T]{Shape: listfile.Shape{Version: v}}
 	capacity, cost := 0, min(v.Size, maxListText)
 	for _, line := range newListLines(file, text, v.Size).all() {
-		// A comment shows that a list without values was emptied on purpose. In address lists, ";" begins a comment too.
-		c.HasComment = c.HasComment || bytes.ContainsAny(line, "#;[")
+		// A comment shows that a list without values was emptied on purpose. In address lists, ";" and "//" begin comments too.
+		c.HasComment = c.HasComment || bytes.ContainsAny(line, "#;[") || bytes.Contains(line, []byte("//"))
 		if line[0] != '#' {
 			capacity, cost = capacity+1, cost+route.PatternMemory(line)
 		}
