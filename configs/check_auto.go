@@ -25,7 +25,7 @@ func (c *checker) checkRouteProtocol(l *Listener, r *Route, path string) {
 // restrictsCallers reports whether a client needs a listed address or a certificate to take the route.
 func (l *Listener) restrictsCallers(r *Route) bool {
 	return len(r.Source) > 0 || r.SourceFile != "" || len(r.ClientCN) > 0 || r.ClientCNFile != "" ||
-		len(l.Allow) > 0 || l.TLS != nil && l.TLS.ClientAuth == "require"
+		len(l.Allow) > 0 || l.AllowFile != "" || l.TLS != nil && l.TLS.ClientAuth == "require"
 }
 
 // checkAutoListener checks that a listener with protocol auto sends no incompatible protocols to one upstream. MQTT and MQTT over
