@@ -112,7 +112,8 @@ func isVersion(v string) bool {
 
 func (e *engine) list(ctx context.Context) ([]listEntry, error) {
 	var out []listEntry
-	return out, e.decode(ctx, "/containers/json", url.Values{"all": {"1"}}, maxListSize, &out)
+	err := e.decode(ctx, "/containers/json", url.Values{"all": {"1"}}, maxListSize, &out)
+	return out, err
 }
 
 func (e *engine) inspect(ctx context.Context, id string) (details, error) {
