@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"net"
 	"slices"
 	"time"
@@ -96,9 +97,12 @@ func (up *upstreamPlan) useCalls() (err error) {
 func callSettings(u *configs.Upstream, r *relay.Relay, d dial.Dialer) exhook.Settings {
 	d.TCP = callTCPOptions(u.TCP)
 	s := exhook.Settings{
-		TLS: d.TLS != nil, Authority: d.AuthorityOf, HashHeader: u.HashMetadata, Retries: max(u.Tries-1, 0),
+		TLS: d.TLS != nil, Authority: d.AuthorityOf, HashHeader: u.HashMetadata, Retries: u.Tries - 1,
 		Calls: d.Calls, // Added headers and a path prefix.
 		Dial:  func(ctx context.Context, addr string) (net.Conn, error) { return d.DialHTTP2(ctx, r, addr) },
+	}
+	if u.Tries == 0 { // The call may try every endpoint.
+		s.Retries = math.MaxInt
 	}
 	if u.ExHook != nil {
 		s.Retries, s.Hooks = u.ExHook.Retries, hookSettings(u.ExHook)

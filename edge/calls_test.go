@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -64,5 +65,15 @@ func TestTheWordsOfExHookBecomeItsSettings(t *testing.T) {
 	u.ExHook = nil
 	if s := callSettings(&u, nil, dial.Dialer{}); s.Hooks != nil || s.HashHeader != "x-tenant" || s.Retries != 3 {
 		t.Errorf("%+v", s)
+	}
+}
+
+func TestTriesOfZeroSetsNoLimitForAGRPCCall(t *testing.T) {
+	for tries, want := range map[int]int{0: math.MaxInt, 1: 0, 3: 2} {
+		u := configs.DefaultUpstream()
+		u.Tries = tries
+		if got := callSettings(&u, nil, dial.Dialer{}).Retries; got != want {
+			t.Errorf("tries: %d gives %d retries, want %d", tries, got, want)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"strings"
 	"sync"
@@ -138,6 +139,26 @@ func TestTheOnlyProviderGetsARefusedMessageOnceMore(t *testing.T) {
 			wantCode(t, err, want)
 		})
 	}
+}
+
+func TestUnlimitedRetriesOfferARefusedCallToEachServerOnce(t *testing.T) {
+	simulate(t, func(t *testing.T, in *pipes) {
+		var refusals atomic.Int32
+		servers := []string{"a", "b", "c", "d"}
+		for _, name := range servers {
+			scripted(t, in, name, func(w *wire, id uint32) {
+				refusals.Add(1)
+				w.fr.WriteRSTStream(id, http2.ErrCodeRefusedStream)
+			})
+		}
+		r := aRigAt(t, setup{in: in, settings: exhook.Settings{Retries: math.MaxInt}}, servers...)
+		r.mustLoad(node1)
+		_, err := r.invoke("/billing.Accounts/Charge", []byte("request"))
+		wantCode(t, err, codes.Unavailable)
+		if got := int(refusals.Load()); got != len(servers) {
+			t.Errorf("the call was sent %d times to %d servers", got, len(servers))
+		}
+	})
 }
 
 func TestAMessageGoesToAnotherProviderOnlyIfItWasNotProcessed(t *testing.T) {
