@@ -12,8 +12,8 @@
 // device to node2, and then every eighth. Once a device has logged in there and node2 has refused a second challenge, node2 is a witness,
 // and node1 is withheld.
 //
-// Package edge runs one [Challenger], which sends the challenges and excludes endpoints from their pools. inquiry.go has the rule about
-// witnesses, and decides when to send a challenge. Every refused challenge is a failed login in EMQX's log, so on a healthy site an
+// Package edge runs one [Challenger], which sends the challenges and excludes endpoints from their pools. passwordcheck.go has the rule
+// about witnesses, and decides when to send a challenge. Every refused challenge is a failed login in EMQX's log, so on a healthy site an
 // endpoint is challenged only once, when it is new or has returned.
 //
 // Package hookgate withholds the nodes that report missing hooks. The two packages exclude endpoints independently, so a node that a report

@@ -6,7 +6,7 @@
 // An operator drains a node by its name, and then restarts the machine that the name suggests. So a name must cover all ports of its node,
 // and must not suggest another machine. In doubt, an endpoint gets no name, and a later drain reports that endpoint.
 //
-// Start reading at [New]. site.go collects the hosts and ports, join.go groups the ports into nodes, and choose.go names the nodes.
+// Start reading at [New]. topology.go collects the hosts and ports, join.go groups the ports into nodes, and choose.go names the nodes.
 package nodenames
 
 import (
