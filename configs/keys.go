@@ -25,7 +25,7 @@ type Key struct {
 	Default  string   `json:"default,omitempty"` // as in a file; "" for a section, and if it is required
 	Required bool     `json:"required,omitempty"`
 	Since    string   `json:"since"`          // the version that added it; "" if it is older than the first tagged version
-	Keys     []Key    `json:"keys,omitempty"` // of a section, in the order of the reference file
+	Keys     []Key    `json:"keys,omitempty"` // The keys of a section, in the order of the reference file.
 
 	name  string // the last step of the path
 	named bool   // the section contains sections with names that operators choose

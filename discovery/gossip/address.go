@@ -14,7 +14,7 @@ const (
 	refusedTooMany   = "too_many"  // over a limit
 	refusedClock     = "clock"     // from a clock that is far ahead
 	refusedKey       = "key"       // not encrypted with one of our keys
-	refusedLabel     = "label"     // of another cluster
+	refusedLabel     = "label"     // The sender belongs to another cluster.
 	refusedProtocol  = "protocol"  // another product or version
 	refusedPlain     = "plain"     // a secret that was sent without encryption
 )
