@@ -10,6 +10,9 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 )
 
+// `mqedge init --from` writes extended copies of the existing configuration files. It may also write new files for agents, which announce a
+// host's EMQX nodes, or for a sidecar, which balances a node's hook calls. This file tells the operator how to install them.
+
 // installedAgentFile is the file that the unit mqedge-agent reads.
 const installedAgentFile = "/etc/mqedge/" + agentFile
 
@@ -21,14 +24,15 @@ func (x *initFrom) printSummary(site *extend.Site, added additions) {
 		return
 	}
 	var copies []extend.Output
-	var agents []string
+	var newAgentFiles []string
 	for _, o := range added.outputs {
+		isExtendedCopy, isSidecar := o.Original != "", filepath.Base(o.Name) == sidecarFile
 		switch {
-		case o.Original != "":
+		case isExtendedCopy:
 			r.say("%s", o.Difference)
 			copies = append(copies, o)
-		case filepath.Base(o.Name) != sidecarFile:
-			agents = append(agents, o.Name)
+		case !isSidecar:
+			newAgentFiles = append(newAgentFiles, o.Name)
 		}
 	}
 	r.say("wrote %s", strings.Join(added.names(), ", "))
@@ -43,7 +47,7 @@ func (x *initFrom) printSummary(site *extend.Site, added additions) {
 	if x.setup.LiveMoves {
 		r.advise("Some devices can move live only after they have connected again. `mqedge drain NODE --dry-run` counts them.")
 	}
-	x.adviseDiscovery(site, added.services, agents)
+	x.adviseDiscovery(site, added.services, newAgentFiles)
 	if len(added.hookFiles) > 0 {
 		x.adviseHooks(site, added.hookFiles)
 	}
@@ -56,7 +60,8 @@ func (x *initFrom) adviseReloads(copies []extend.Output) {
 	var reloads, installs, renames []string
 	for _, o := range copies {
 		rename := fmt.Sprintf("  mv %s %s", shellPath(o.Name), shellPath(o.Original))
-		if !extend.IsAgentOfOneHost(o.Original) {
+		isInstalledElsewhere := extend.IsAgentOfOneHost(o.Original) // agent-HOST.yaml is this host's copy of HOST's agent.yaml.
+		if !isInstalledElsewhere {
 			reloads = append(reloads, rename+" && mqedge reload -c "+shellPath(o.Original))
 			continue
 		}
@@ -77,7 +82,7 @@ func (x *initFrom) adviseReloads(copies []extend.Output) {
 	}
 }
 
-// installedNames returns the names under which the operator finds these files once they are in use.
+// installedNames lists files for a message. If any is an agent-HOST.yaml, the agents' files become "each host's agent.yaml".
 func installedNames(files []string) string {
 	var names []string
 	severalHosts := slices.ContainsFunc(files, extend.IsAgentOfOneHost)

@@ -11,11 +11,11 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
-// exampleWithin limits the request for the edge's nodes. It only improves an error message, so that message must not wait long for it.
-const exampleWithin = 3 * time.Second
+// exampleTimeout limits the request for the edge's nodes. It only improves an error message, so that message must not wait long for it.
+const exampleTimeout = 3 * time.Second
 
-// explainMissingNodes reports a rolling-restart without nodes, and shows a command line with the nodes of the running edge. If no edge
-// responds, or if it has no nodes, the error gets the example from the help instead.
+// explainMissingNodes prints "rolling-restart needs at least one NODE" ([rolling.ErrNoNodes]), and a command line with the running edge's
+// nodes. If it learns of no nodes, it only returns the error, and [printUsageError] later adds the generic example from the help.
 func explainMissingNodes(cmd *cobra.Command, f *adminFlags) error {
 	example := askForExample(cmd.Context(), f)
 	if len(example.Nodes) == 0 {
@@ -32,7 +32,7 @@ func explainMissingNodes(cmd *cobra.Command, f *adminFlags) error {
 
 // askForExample returns an example without nodes if the edge cannot be asked.
 func askForExample(ctx context.Context, f *adminFlags) rolling.Example {
-	ctx, cancel := context.WithTimeout(ctx, exampleWithin)
+	ctx, cancel := context.WithTimeout(ctx, exampleTimeout)
 	defer cancel()
 	c, err := f.client()
 	if err != nil {
