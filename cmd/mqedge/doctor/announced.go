@@ -44,6 +44,7 @@ func announcedPorts(s subject) []Finding {
 		case !receives(ip, socket):
 			out = append(out, s.host.unreachableFinding(e, socket))
 		case probed && isHealthy(probeErr):
+			// A check of type emqx probes the dashboard's port, so its success may be due to another program than the announced one.
 			if dashboard, found := s.host.dashboardSocket(s.config.Gossip.Announce[i].Check, ip); found && !sameServer(socket, dashboard) {
 				why := fmt.Sprintf("the health check goes to %s, on port %d", s.host.describeOwner(dashboard), dashboard.Local.Port())
 				f := s.host.wrongProgramFinding(e, socket, why)
@@ -100,7 +101,7 @@ func sameServer(a, b Socket) bool {
 	return a.PID == b.PID || a.PID == 0 || b.PID == 0
 }
 
-// dashboardSocket returns the socket of EMQX's dashboard, which a check of type emqx probes instead of the endpoint's own port.
+// dashboardSocket returns the socket that a check of type emqx probes.
 func (h *Host) dashboardSocket(check configs.Active, ip netip.Addr) (Socket, bool) {
 	if check.Type != "emqx" {
 		return Socket{}, false
@@ -130,7 +131,8 @@ func receives(ip netip.Addr, s Socket) bool {
 	if ip.IsUnspecified() {
 		return !s.Local.Addr().IsLoopback()
 	}
-	return bindsConflict(ip, s.Local.Addr())
+	socketCoversIP := bindsConflict(ip, s.Local.Addr()) // The socket is bound to ip, or to a wildcard that includes it.
+	return socketCoversIP
 }
 
 // listeningSocket returns the socket that listens on a port, preferably one that receives connections to the announced address.
