@@ -11,8 +11,8 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// AddDiscovery lets the upstreams also use the endpoints that agents or Docker labels announce, and plans the files of the agents.
-// It returns the services that are new to the edge.
+// AddDiscovery lets the upstreams also use the endpoints that Docker labels or agents (mqedge processes on the EMQX hosts) announce. It
+// plans the agents' files, and returns the services that are new to the edge.
 func (s *Site) AddDiscovery(isRemote func(address string) bool) (services []string, err error) {
 	if err := s.addMembership(); err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func (s *Site) addMembership() error {
 		f.addJoinAddresses(s.setup.Edges)
 	}
 	getsNewAgents := s.setup.HasAgents() && s.IsEdge() && !s.usesGossip()
-	if !s.setup.Docker || getsNewAgents {
+	if !s.setup.Docker || getsNewAgents { // New agents get the docker section in their own file.
 		return nil
 	}
 	for _, f := range s.filesOfNodeHosts() {
@@ -106,7 +106,7 @@ func (s *Site) addMembership() error {
 	return nil
 }
 
-// agentFiles returns the existing files of the agents.
+// agentFiles returns the agents' files among the companions, which are the existing files beside the edge's.
 func (s *Site) agentFiles() []*file {
 	return slices.DeleteFunc(slices.Clone(s.companions), func(f *file) bool { return !f.isAgent() })
 }
@@ -119,10 +119,10 @@ func (s *Site) filesOfNodeHosts() []*file {
 	return []*file{s.edge}
 }
 
-// isAgent reports whether a file beside the edge's belongs to an agent, even to one that no longer announces any node.
+// isAgent reports whether a companion announces nodes, or at least gossips and is not a sidecar, which balances a node's hook calls.
 func (f *file) isAgent() bool {
 	isSidecar := filepath.Base(f.name) == starter.SidecarName
-	return f.config.Announces() || f.config.Gossip != nil && !isSidecar
+	return f.config.Announces() || (f.config.Gossip != nil && !isSidecar)
 }
 
 // addJoinAddresses adds the edges that gossip.join lacks.

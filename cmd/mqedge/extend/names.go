@@ -19,14 +19,16 @@ func (s *Site) LacksNames() bool {
 	})
 }
 
-// addNames sets the node key of the endpoints that lack it. If the operator has chosen another node name than EMQX's, one of the node's
-// endpoints gets EMQX's name in its name key, so that mqedge recognises the node's hook calls.
+// addNames fills in two keys of an upstream's endpoints:
 //
-// With agents, the name is added even without hooks. The agents' files copy it from the upstream's list of endpoints, which the operator
-// may have removed by the time hooks are added. An upstream with hash_strict gets no name keys.
+//   - "node", where it is missing, from settings.Nodes.
+//   - "name", from settings.EMQXNames, once for each node that the operator calls differently than EMQX does. For example, "node: blue"
+//     gets "name: emqx@10.0.0.11", so that mqedge recognises that node's hook calls.
 func (s *Site) addNames(upstream string, settings survey.Settings) {
 	u := s.Config().Upstreams[upstream]
-	wantsEMQXNames := (len(s.setup.Hooks) > 0 || s.setup.HasAgents()) && !u.HashStrict
+	// Agents, which announce the nodes, copy "name" into their files now. When hooks are added later, these endpoints may be gone.
+	mayUseHooks := len(s.setup.Hooks) > 0 || s.setup.HasAgents()
+	wantsEMQXNames := mayUseHooks && !u.HashStrict
 	for i := range u.Endpoints {
 		e := &u.Endpoints[i]
 		if node := settings.Nodes[e.Address]; e.Node == "" && node != "" {

@@ -13,8 +13,8 @@ import (
 // AddSettings plans the settings that the survey, init's probing of the EMQX nodes, recommends for each upstream: node names, the delivery
 // check (test messages between the nodes), fast failover, and live moves (changing a client's node without disconnecting it).
 //
-// Call it before [Site.AddDiscovery] and [Site.AddHooks]. New agent files copy the node names, and a new hook upstream gets hide_takeovers
-// only if live moves are on.
+// Call it before [Site.AddDiscovery], which copies the node names, and [Site.AddHooks], which reads setup.LiveMoves.
+// s.edge.set only plans an edit, so values that later steps read are also assigned in s.Config().
 func (s *Site) AddSettings(recommended map[string]survey.Settings) {
 	for _, name := range slices.Sorted(maps.Keys(recommended)) {
 		s.addNames(name, recommended[name])
@@ -22,14 +22,15 @@ func (s *Site) AddSettings(recommended map[string]survey.Settings) {
 		s.addFastFailover(name, recommended[name])
 		s.addLiveMoves(name, recommended[name])
 	}
-	// So far, setup.LiveMoves is the flag --live-moves. From here on, it says whether the resulting configuration has live moves.
-	isRequested := s.setup.LiveMoves
-	if s.IsEdge() { // The file of an agent does not show whether its edges move clients live.
-		s.setup.LiveMoves = s.hasUpstream((*configs.Upstream).MovesLive)
+	hasLiveMovesFlag := s.setup.LiveMoves
+	resultMovesLive := hasLiveMovesFlag // An agent's file does not show whether its edges move clients live, so trust the flag.
+	if s.IsEdge() {
+		resultMovesLive = s.hasUpstream((*configs.Upstream).MovesLive)
 	}
-	if isRequested && s.setup.LiveMoves {
+	s.setup.LiveMoves = resultMovesLive
+	if hasLiveMovesFlag && resultMovesLive {
 		for _, f := range s.files() {
-			f.enableHideTakeovers()
+			f.enableHideTakeovers() // Hook servers then see no disconnect in a live move.
 		}
 	}
 }
@@ -77,7 +78,7 @@ func (s *Site) addFastFailover(upstream string, settings survey.Settings) {
 	if health.OnDown != "close" {
 		s.edge.set(upstreamPath(upstream, "health", "on_down"), "close", starter.OnDownComment)
 	}
-	if health.Delivery != nil && health.Delivery.OnSplit != "close" {
+	if health.Delivery != nil && health.Delivery.OnSplit != "close" { // A newly added check already has on_split.
 		s.edge.set(upstreamPath(upstream, "health", "delivery", "on_split"), "close", "")
 	}
 }
@@ -107,7 +108,8 @@ func (s *Site) addLiveMoves(upstream string, settings survey.Settings) {
 		s.edge.set(upstreamPath(upstream, "live_move", "translate"), "true", starter.TranslateComment)
 		s.edge.set(upstreamPath(upstream, "live_move", "grace"), grace, settings.LiveMoveComment)
 	}
-	if lacksGrace := u.LiveMove.Grace == configs.Off && settings.LiveMove.Grace != configs.Off; lacksGrace {
+	operatorDisabledGrace := u.LiveMove.Grace == configs.Off // Off is not the zero value.
+	if operatorDisabledGrace && settings.LiveMove.Grace != configs.Off {
 		s.say(`upstream %s has grace: "off", so its clean sessions would reconnect in a drain: change that to grace: %v`, upstream, settings.LiveMove.Grace)
 	}
 	if s.setup.SessionExpiry != "" {
