@@ -14,14 +14,14 @@ import (
 // This file reports what becomes of each imported port. A [Stricter] note means that fewer clients are served than before, and a [Looser]
 // note that more may be served.
 
-// AcceptLeftOutFlag is the command-line flag that fills [Options.AcceptLeftOut].
+// AcceptLeftOutFlag is the command-line flag that lets an import succeed although it drops a server that leads to a broker.
 const AcceptLeftOutFlag = "accept-left-out"
 
 // Original describes one server, which is an nginx server block or an HAProxy frontend, whether it is imported or not.
 type Original struct {
 	At      Place
 	Sockets []Socket
-	Scope   []Span // The parts of the file that affect its clients.
+	Scope   []Span // The parts of the file that affect its clients: its own block, and others such as inherited sections.
 	Broker  bool   // It may lead to a broker: see [Stream.Broker].
 	Hooks   bool   // It leads to servers for EMQX's hooks, whose loss counts like that of a broker.
 	Cut     bool   // The import has dropped its routes to a broker or to hook servers.
@@ -34,7 +34,7 @@ type Socket struct {
 	UDP       bool
 }
 
-// Span is a range of [Place.Order] that includes both ends.
+// Span is an inclusive range of directives, which are numbered in reading order ([Place.Order]).
 type Span struct{ First, Last int }
 
 func (s Span) includes(order int) bool { return s.First <= order && order <= s.Last }
@@ -112,7 +112,8 @@ func (d *Draft) tlsByAddress() map[string]bool {
 // FILE:LINE of each one that the operator has not accepted with --accept-left-out.
 func (d *Draft) lostBrokers() (lost []string) {
 	listening := d.tlsByAddress()
-	risky := map[string]bool{} // Addresses left out for a [risk]. They have their own notes, and fail the import anyway.
+	// Listeners that were dropped because they could serve clients that are refused today. They fail the import anyway, with their own notes.
+	risky := map[string]bool{}
 	for _, address := range d.leftOut {
 		risky[address] = true
 	}
@@ -135,8 +136,8 @@ func (d *Draft) lostBrokers() (lost []string) {
 		fullyImported := anyServed && !anyMissing && !o.Cut
 		switch {
 		case !essential, fullyImported, anyRisky: // Nothing to report.
-		case d.Empty(): // There is no result to accept.
-			if anyMissing { // If not even a TCP port was found, the file was not understood, which is a different error.
+		case d.Empty(): // Nothing was imported, so a note that suggests --accept-left-out would not help.
+			if anyMissing { // Otherwise the server has no known TCP port: the file was not understood, which is a different error.
 				lost = append(lost, d.Origin(o.At))
 			}
 		case d.isAccepted(d.acceptLeftOut, o.At):
@@ -181,7 +182,8 @@ func (d *Draft) ports() []Port {
 				number, _ := strconv.Atoi(text)
 				p := cmp.Or(states[key{number, s.UDP}], &state{from: s.At})
 				states[key{number, s.UDP}] = p
-				_, bind := d.findReservedAddress(address) // Unlike in lostBrokers, a listener from another server counts too.
+				// The table is about ports, not servers, so any listener whose address overlaps this one counts, even another server's.
+				_, bind := d.findReservedAddress(address)
 				secure, served := listening[bind]
 				served = served && !s.UDP
 				p.served = p.served || served
@@ -229,9 +231,9 @@ func (o Original) notesFor(s Socket, notes []Note, skipTLS bool) (found []Note) 
 // whyNotServed filters a socket's notes down to those that can explain why it is not served. If none is left, it returns a note that points
 // to the server. A [Stricter] note about an inherited setting is no explanation, because it describes only the sockets that are served.
 func (o Original) whyNotServed(notes []Note) []Note {
-	i := slices.IndexFunc(o.Scope, func(s Span) bool { return s.includes(o.At.Order) })
+	ownBlock := slices.IndexFunc(o.Scope, func(s Span) bool { return s.includes(o.At.Order) })
 	notes = slices.DeleteFunc(notes, func(n Note) bool {
-		isInherited := i >= 0 && !o.Scope[i].includes(n.order)
+		isInherited := ownBlock >= 0 && !o.Scope[ownBlock].includes(n.order)
 		return n.Severity == Information || n.Severity == Stricter && isInherited
 	})
 	if len(notes) == 0 {

@@ -9,6 +9,7 @@ import (
 )
 
 // Stream has the evidence from which a listener's protocol is guessed, because an nginx or HAProxy file rarely says what a port carries.
+// The usual ports are 1883 and 8883 (TLS) for MQTT, and 8083 and 8084 (TLS) for WebSocket. 1884, 8884, 8000 and 9001 are ambiguous.
 type Stream struct {
 	Said          string   // The value of --protocol, or "".
 	Front, Behind []int    // The listener's ports, and the endpoints' ports.
@@ -40,25 +41,25 @@ func (s *Stream) Add(destination string) {
 	}
 }
 
-// Broker reports whether the listener may lead to a broker. It needs less evidence than [Stream.Protocol], because a false positive is
-// cheap: the operator may have to add --accept-left-out. A TCP stream counts unless its ports belong to another service.
+// Broker reports whether the listener may lead to a broker. An import that drops such a listener fails, unless the operator adds
+// --accept-left-out. A false positive costs only that flag, so a TCP stream counts unless its ports belong to another service.
 func (s Stream) Broker() bool {
 	listenerPorts, endpointPorts := s.Front, s.Behind
-	hasBrokerName := slices.ContainsFunc(s.Names, namesBroker) && !slices.ContainsFunc(s.Names, namesDashboard)
+	hasBrokerName := slices.ContainsFunc(s.Names, isBrokerName) && !slices.ContainsFunc(s.Names, isDashboardName)
 	switch {
 	case allPortsAre(endpointPorts, DashboardPort):
 		return false
-	case s.MQTT, s.MQTTPath, slices.ContainsFunc(endpointPorts, mqttPort), slices.ContainsFunc(endpointPorts, webSocketPort):
+	case s.MQTT, s.MQTTPath, slices.ContainsFunc(endpointPorts, isMQTTPort), slices.ContainsFunc(endpointPorts, isWebSocketPort):
 		return true
 	case s.HTTP:
-		return hasBrokerName || slices.Contains(endpointPorts, mosquittoWebSocket)
+		return hasBrokerName || slices.Contains(endpointPorts, mosquittoWebSocketPort)
 	case s.UDP:
 		return hasBrokerName
-	case slices.ContainsFunc(listenerPorts, mqttPort):
+	case slices.ContainsFunc(listenerPorts, isMQTTPort):
 		return true
 	}
-	isOtherService := allPortsAre(endpointPorts, otherServicePort) || allPortsAre(listenerPorts, otherServicePort)
-	isWebServer := allPortsAre(endpointPorts, httpPort) && !hasBrokerName
+	isOtherService := allPortsAre(endpointPorts, isOtherServicePort) || allPortsAre(listenerPorts, isOtherServicePort)
+	isWebServer := allPortsAre(endpointPorts, isHTTPPort) && !hasBrokerName
 	return !isOtherService && !isWebServer
 }
 
@@ -80,27 +81,28 @@ const mayBeMQTT = "if this is MQTT, write mqtt to enable the MQTT features"
 //  6. tcp.
 func (s Stream) Protocol() (protocol, why string) {
 	listenerPorts, endpointPorts := s.Front, s.Behind
-	hasPlaintextEndpoints := allPortsAre(endpointPorts, plainMQTT, plainWebSocket)
+	hasPlaintextEndpoints := allPortsAre(endpointPorts, isPlainMQTTPort, isPlainWSPort)
 	tlsByDirective := s.Passed
-	tlsByEndpointPorts := allPortsAre(endpointPorts, tlsPort) && !s.TLSBehind
-	tlsByListenerPort := !hasPlaintextEndpoints && slices.ContainsFunc(listenerPorts, tlsPort)
-	tlsByName := !hasPlaintextEndpoints && !s.TLSBehind && slices.ContainsFunc(s.Names, namesTLS)
+	tlsByEndpointPorts := allPortsAre(endpointPorts, isTLSPort) && !s.TLSBehind
+	tlsByListenerPort := !hasPlaintextEndpoints && slices.ContainsFunc(listenerPorts, isTLSPort)
+	tlsByName := !hasPlaintextEndpoints && !s.TLSBehind && slices.ContainsFunc(s.Names, isTLSName)
 	if !s.TLS && !s.HTTP && (tlsByEndpointPorts || tlsByListenerPort || tlsByName || tlsByDirective) {
 		return "tcp", TLSPassed
 	}
 	if operatorsChoice := s.Said; operatorsChoice != "" {
 		return operatorsChoice, ""
 	}
-	neutralEndpoints := !slices.ContainsFunc(endpointPorts, webSocketPort) && !slices.ContainsFunc(endpointPorts, otherServicePort) &&
-		!slices.ContainsFunc(endpointPorts, httpPort)
-	mqttByDirective := s.OnlyMQTT || s.MQTT && neutralEndpoints && !slices.ContainsFunc(endpointPorts, oftenWebSocket)
+	neutralEndpoints := !slices.ContainsFunc(endpointPorts, isWebSocketPort) && !slices.ContainsFunc(endpointPorts, isOtherServicePort) &&
+		!slices.ContainsFunc(endpointPorts, isHTTPPort)
+	endpointsSuitPlainMQTT := neutralEndpoints && !slices.ContainsFunc(endpointPorts, isAmbiguousPort)
+	mqttByDirective := s.OnlyMQTT || (s.MQTT && endpointsSuitPlainMQTT)
 	webSocket, mayBeWebSocket := s.isWebSocket(neutralEndpoints)
 	switch {
 	case mqttByDirective, s.isMQTT(neutralEndpoints):
 		return "mqtt", ""
 	case webSocket:
 		return "mqtt_ws", ""
-	case slices.ContainsFunc(endpointPorts, otherServicePort), slices.ContainsFunc(listenerPorts, otherServicePort):
+	case slices.ContainsFunc(endpointPorts, isOtherServicePort), slices.ContainsFunc(listenerPorts, isOtherServicePort):
 		return "tcp", ""
 	case mayBeWebSocket:
 		return "tcp", "if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features; if a tunnel, CDN or HTTP load " +
@@ -109,15 +111,17 @@ func (s Stream) Protocol() (protocol, why string) {
 	return "tcp", mayBeMQTT
 }
 
-// Protocol is [Stream.Protocol], corrected by the results of probing the endpoints. l.Bind must be set. An undecided listener gets
-// mqtt if it is listed in [Options.SpeakMQTT]. One in [Options.SpeakOther] gets tcp, unless --protocol or s.OnlyMQTT has decided.
+// Protocol is [Stream.Protocol], corrected by probes. l.Bind must be set. With --ask, a file is imported twice. The first pass collects
+// d.undecided, then the endpoints are probed, and the second pass gets the results in d.speakMQTT and d.speakOther.
 func (d *Draft) Protocol(s Stream, l *configs.Listener) (protocol, why string) {
 	protocol, why = s.Protocol()
 	isGuess := protocol != "tcp" && s.Said == "" && !s.OnlyMQTT
 	if isGuess && len(l.Bind) > 0 && slices.Contains(d.speakOther, l.Bind[0]) {
 		return "tcp", "the endpoints respond in another protocol than " + protocol
 	}
-	if isUndecided := why == mayBeMQTT && s.Broker() && len(l.Bind) > 0; !isUndecided {
+	isTCPForLackOfEvidence := why == mayBeMQTT
+	needsProbe := isTCPForLackOfEvidence && s.Broker() && len(l.Bind) > 0
+	if !needsProbe {
 		return protocol, why
 	}
 	if slices.Contains(d.speakMQTT, l.Bind[0]) {
@@ -142,39 +146,39 @@ func (d *Draft) NoteProtocol(at Place, why string, comments map[string]string) {
 // port for WebSocket, HTTP or another service.
 func (s Stream) isMQTT(neutralEndpoints bool) bool {
 	listenerPorts, endpointPorts := s.Front, s.Behind
-	mentionsWebSocket := s.WebSocket || s.MQTTPath || slices.ContainsFunc(s.Names, namesWebSocket)
-	if mentionsWebSocket || slices.ContainsFunc(listenerPorts, webSocketPort) || slices.Contains(listenerPorts, mosquittoWebSocket) {
+	mentionsWebSocket := s.WebSocket || s.MQTTPath || slices.ContainsFunc(s.Names, isWebSocketName)
+	if mentionsWebSocket || slices.ContainsFunc(listenerPorts, isWebSocketPort) || slices.Contains(listenerPorts, mosquittoWebSocketPort) {
 		return false
 	}
-	listensOnMQTTPorts, hasBrokerName := allPortsAre(listenerPorts, mqttPort), slices.ContainsFunc(s.Names, namesBroker)
+	listensOnMQTTPorts, hasBrokerName := allPortsAre(listenerPorts, isMQTTPort), slices.ContainsFunc(s.Names, isBrokerName)
 	switch {
-	case allPortsAre(endpointPorts, mqttPort) && allPortsAre(endpointPorts, oftenWebSocket): // 1884 and 8884 are used for both.
-		return allPortsAre(listenerPorts, registeredMQTT)
-	case allPortsAre(endpointPorts, mqttPort):
-		return listensOnMQTTPorts || hasBrokerName || allPortsAre(endpointPorts, registeredMQTT)
+	case allPortsAre(endpointPorts, isMQTTPort) && allPortsAre(endpointPorts, isAmbiguousPort): // 1884 and 8884 are used for both.
+		return allPortsAre(listenerPorts, isIANAMQTTPort)
+	case allPortsAre(endpointPorts, isMQTTPort):
+		return listensOnMQTTPorts || hasBrokerName || allPortsAre(endpointPorts, isIANAMQTTPort)
 	}
-	return neutralEndpoints && listensOnMQTTPorts && hasBrokerName && !slices.ContainsFunc(endpointPorts, oftenWebSocket)
+	return neutralEndpoints && listensOnMQTTPorts && hasBrokerName && !slices.ContainsFunc(endpointPorts, isAmbiguousPort)
 }
 
 // isWebSocket reports whether the listener is surely, or possibly, for MQTT over WebSocket. One hint is rarely enough, because other
 // services use the same ports and similar names.
 func (s Stream) isWebSocket(neutralEndpoints bool) (sure, possible bool) {
 	listenerPorts, endpointPorts := s.Front, s.Behind
-	endpointsOnWebSocketPorts := allPortsAre(endpointPorts, webSocketPort)
-	listensOnWebSocketPorts := neutralEndpoints && allPortsAre(listenerPorts, webSocketPort)
-	mentionsWebSocket := s.WebSocket || s.MQTTPath || slices.ContainsFunc(s.Names, namesWebSocket)
-	hasBrokerName := slices.ContainsFunc(s.Names, namesBroker)
+	endpointsOnWebSocketPorts := allPortsAre(endpointPorts, isWebSocketPort)
+	listensOnWebSocketPorts := neutralEndpoints && allPortsAre(listenerPorts, isWebSocketPort)
+	mentionsWebSocket := s.WebSocket || s.MQTTPath || slices.ContainsFunc(s.Names, isWebSocketName)
+	hasBrokerName := slices.ContainsFunc(s.Names, isBrokerName)
 	switch {
 	case endpointsOnWebSocketPorts:
-		listensForWSS := s.TLS && allPortsAre(listenerPorts, secureWebSocket)
-		sure = hasBrokerName || mentionsWebSocket || allPortsAre(endpointPorts, rabbitWebSocket) || listensForWSS
-	case slices.ContainsFunc(endpointPorts, DashboardPort), slices.ContainsFunc(s.Names, namesDashboard):
+		listensForWSS := s.TLS && allPortsAre(listenerPorts, isWSSPort)
+		sure = hasBrokerName || mentionsWebSocket || allPortsAre(endpointPorts, isRabbitWebSocketPort) || listensForWSS
+	case slices.ContainsFunc(endpointPorts, DashboardPort), slices.ContainsFunc(s.Names, isDashboardName):
 	case s.HTTP:
 		sureByPath := s.MQTTPath && (hasBrokerName || s.WebSocket)
-		sureByName := hasBrokerName && (listensOnWebSocketPorts || s.WebSocket && !slices.ContainsFunc(endpointPorts, otherServicePort))
+		sureByName := hasBrokerName && (listensOnWebSocketPorts || s.WebSocket && !slices.ContainsFunc(endpointPorts, isOtherServicePort))
 		sure = sureByPath || sureByName
 	default: // A TCP stream that mentions WebSocket may carry plain MQTT too, so all hints must agree.
-		sure = listensOnWebSocketPorts && mentionsWebSocket && hasBrokerName && !slices.ContainsFunc(endpointPorts, mqttPort)
+		sure = listensOnWebSocketPorts && mentionsWebSocket && hasBrokerName && !slices.ContainsFunc(endpointPorts, isMQTTPort)
 	}
 	return sure, endpointsOnWebSocketPorts || listensOnWebSocketPorts || mentionsWebSocket
 }
@@ -195,68 +199,71 @@ func allPortsAre(ports []int, kinds ...func(int) bool) bool {
 	return len(ports) > 0
 }
 
-// mosquittoWebSocket is the port that Mosquitto's examples use for WebSocket. Other services use it too.
-const mosquittoWebSocket = 9001
+// mosquittoWebSocketPort is the port that Mosquitto's examples use for WebSocket. Other services use it too.
+const mosquittoWebSocketPort = 9001
 
-// oftenWebSocket reports whether Mosquitto, its Home Assistant add-on or HiveMQ often uses this port for WebSocket. These ports have other
-// uses too.
-func oftenWebSocket(port int) bool {
-	return port == mosquittoWebSocket || port == 1884 || port == 8884 || port == 8000
+// isAmbiguousPort reports whether Mosquitto, its Home Assistant add-on or HiveMQ often uses this port for WebSocket. These ports have
+// other uses too.
+func isAmbiguousPort(port int) bool {
+	return port == mosquittoWebSocketPort || port == 1884 || port == 8884 || port == 8000
 }
 
-// rabbitWebSocket reports whether RabbitMQ uses this port for MQTT over WebSocket.
-func rabbitWebSocket(port int) bool { return port == 15675 || port == 15676 }
+// isRabbitWebSocketPort reports whether RabbitMQ uses this port for MQTT over WebSocket.
+func isRabbitWebSocketPort(port int) bool { return port == 15675 || port == 15676 }
 
 // DashboardPort reports whether a port is that of EMQX's or RabbitMQ's dashboard, whose upstream often has a broker's name.
 func DashboardPort(port int) bool { return port == 18083 || port == 18084 || port == 15672 }
 
-func registeredMQTT(port int) bool { return port == 1883 || port == 8883 }
+func isIANAMQTTPort(port int) bool { return port == 1883 || port == 8883 }
 
 // These match EMQX's default ports, variants such as 11883 for several nodes on one host, and RabbitMQ's WebSocket ports.
 
-func plainMQTT(port int) bool { return port == 1884 || port%10000 == 1883 }
-func plainWebSocket(port int) bool {
-	return port == 8083 || port == 15675 || port >= 20000 && port%10000 == 8083
+func isPlainMQTTPort(port int) bool { return port == 1884 || port%10000 == 1883 }
+func isPlainWSPort(port int) bool {
+	const dashboard = 18083
+	return port == 15675 || (port%10000 == 8083 && port != dashboard)
 }
 
-func secureMQTT(port int) bool      { return port == 8884 || port%10000 == 8883 }
-func secureWebSocket(port int) bool { return port == 15676 || port%10000 == 8084 }
+func isMQTTSPort(port int) bool { return port == 8884 || port%10000 == 8883 }
 
-func mqttPort(port int) bool      { return plainMQTT(port) || secureMQTT(port) }
-func webSocketPort(port int) bool { return plainWebSocket(port) || secureWebSocket(port) }
-func tlsPort(port int) bool {
-	return secureMQTT(port) || secureWebSocket(port) || port == 443 || port == 8443
+// isWSSPort includes 18084, although that is also a [DashboardPort].
+func isWSSPort(port int) bool { return port == 15676 || port%10000 == 8084 }
+
+func isMQTTPort(port int) bool      { return isPlainMQTTPort(port) || isMQTTSPort(port) }
+func isWebSocketPort(port int) bool { return isPlainWSPort(port) || isWSSPort(port) }
+func isTLSPort(port int) bool {
+	return isMQTTSPort(port) || isWSSPort(port) || port == 443 || port == 8443
 }
 
-// httpPort reports whether a port is for HTTP. It may also be used for MQTT, with and without WebSocket.
-func httpPort(port int) bool { return port == 80 || port == 443 || port == 8443 }
+// isHTTPPort reports whether a port is for HTTP. It may also be used for MQTT, with and without WebSocket.
+func isHTTPPort(port int) bool { return port == 80 || port == 443 || port == 8443 }
 
-// otherServicePort reports whether a port is for another service near a broker: its dashboard and API, databases, SSH.
-func otherServicePort(port int) bool {
+// isOtherServicePort reports whether a port is for another service near a broker: its dashboard and API, databases, SSH.
+func isOtherServicePort(port int) bool {
 	return DashboardPort(port) || slices.Contains([]int{22, 25, 53, 3306, 5432, 5672, 6379, 8080, 8081, 9000, 9092, 27017}, port)
 }
 
-// namesBroker reports whether a word of name begins with mqtt or a broker's name. Digits do not split words, so zigbee2mqtt does not count.
-func namesBroker(name string) bool {
+// isBrokerName reports whether a word of name begins with mqtt or a broker's name. Digits do not split words, so zigbee2mqtt fails.
+func isBrokerName(name string) bool {
 	parts := strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
 	return slices.ContainsFunc([]string{"mqtt", "emq", "mosquitto", "hivemq", "vernemq", "nanomq", "rabbit"}, func(broker string) bool {
 		return slices.ContainsFunc(parts, func(part string) bool { return strings.HasPrefix(part, broker) })
 	})
 }
 
-// namesDashboard reports whether a name is that of a web application, which may be a broker's.
-func namesDashboard(name string) bool {
+// isDashboardName reports whether a name is that of a web application, which may be a broker's.
+func isDashboardName(name string) bool {
 	first, _, _ := strings.Cut(name, ".") // The domain of a host says nothing about one of its ports.
 	return slices.ContainsFunc(words(first), func(w string) bool {
 		return slices.Contains([]string{"dashboard", "admin", "api", "ui", "console", "management", "explorer"}, w)
 	})
 }
 
-func namesWebSocket(name string) bool {
+func isWebSocketName(name string) bool {
 	return slices.ContainsFunc(words(name), func(w string) bool { return w == "ws" || w == "wss" || strings.Contains(w, "websocket") })
 }
 
-func namesTLS(name string) bool {
+func isTLSName(name string) bool {
 	return slices.ContainsFunc(words(name), func(w string) bool { return w == "wss" || w == "mqtts" })
 }
 

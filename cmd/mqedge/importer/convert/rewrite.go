@@ -23,8 +23,8 @@ type Rewrite struct {
 }
 
 var (
-	// simpleExpression matches expressions such as ^/ws(/|$)(.*) and ^/ws/?$, but not ^/ws/(\d+). Group 1 is the literal prefix, and
-	// group 2 is the rest.
+	// simpleExpression matches expressions such as ^/ws(/|$)(.*) and ^/ws/?$, but not ^/ws/(\d+). Group 1 is the literal prefix.
+	// Group 2 is the rest: any parentheses, /, /? or (/|$), then an optional .* or .+, then an optional $.
 	simpleExpression = regexp.MustCompile(`^\^?((?:\\?/(?:[^\\^$.*+?()\[\]{}|]|\\\W)*)?)` +
 		`((?:/\??|\((?:\?:)?|\)\??|\(/\|\$\))*(?:\.[*+][)?]*)?\$?)$`)
 	simpleReplacement = regexp.MustCompile(`^(?:[\w/.~@:=,+-]|\$\d)*$`)
@@ -91,6 +91,8 @@ func (c Change) includes(paths string) bool { return route.NewPatterns([]string{
 
 // Changes divides the paths of a pattern by what the rule does to them. The first change that matches a path applies. For example, the
 // rule from ^/ws/(.*) to /mqtt/$1 divides /* into /ws/*, which becomes /mqtt/*, and the rest, which stays.
+//
+// It lists each subset that the rule might treat differently, narrowest first, and then removes the redundant ones.
 func (w *Rewrite) Changes(pattern string) []Change {
 	start, suffix, wild := strings.Cut(pattern, "*")
 	if !wild {
@@ -108,7 +110,9 @@ func (w *Rewrite) Changes(pattern string) []Change {
 	if ruleIsNarrower := len(w.prefix) > len(start) && strings.HasPrefix(w.prefix, start); ruleIsNarrower {
 		all = w.Changes(w.prefix + "*")
 	}
-	mayMatchMidPath := !strings.Contains(start, w.prefix) && !strings.HasPrefix(w.expression.String(), "^")
+	isAnchored := strings.HasPrefix(w.expression.String(), "^")
+	prefixOccursBeforeWildcard := strings.Contains(start, w.prefix)
+	mayMatchMidPath := !isAnchored && !prefixOccursBeforeWildcard
 	if mayMatchMidPath { // For the pattern /a/*, an unanchored /ws/ also matches /a/*/ws/* and /a/ws/*.
 		all = append(all, Change{From: start + "*" + w.prefix + "*", To: inexpressible})
 		if directory != start && directory != "" {
@@ -116,7 +120,6 @@ func (w *Rewrite) Changes(pattern string) []Change {
 		}
 	}
 	// The expression can test for a slash after its prefix, so it may treat /ws, /ws/, /ws/* and the rest of /ws* differently.
-	// The narrowest comes first.
 	for _, from := range []string{start, directory + "/", directory + "/*", pattern} {
 		if !slices.ContainsFunc(all, func(c Change) bool { return c.includes(from) }) {
 			all = append(all, w.sampleChange(from))
@@ -172,11 +175,13 @@ func (w *Rewrite) Routes(r configs.Route) (routes []configs.Route) {
 	for _, pattern := range patterns {
 		for _, c := range w.Changes(pattern) {
 			changed = changed || c.To != c.From
-			if !c.SwapsPrefix() || c.From == "/*" {
+			stripsPrefix := c.SwapsPrefix() && c.From != "/*" // From /* to /mqtt/*, a prefix is only added.
+			if !stripsPrefix {
 				routes = append(routes, c.route(r))
 				continue
 			}
-			// A route that strips /ws/ also matches the bare path /ws. It redirects /ws to /ws/, unless its AddPath lacks the final slash.
+			// Suppose that c turns /ws/* into /mqtt/*. Its route also matches the bare path /ws. With AddPath /mqtt/, it redirects /ws to
+			// /ws/, which then becomes /mqtt/. With AddPath /mqtt, it turns /ws into /mqtt.
 			barePath, stripRoute := strings.TrimSuffix(c.From, "/*"), c.route(r)
 			// Remove any earlier route for /ws. The switch adds one again if stripRoute does not suit that path.
 			routes = slices.DeleteFunc(routes, func(r configs.Route) bool {
@@ -184,7 +189,7 @@ func (w *Rewrite) Routes(r configs.Route) (routes []configs.Route) {
 			})
 			switch bare := w.sampleChange(barePath); {
 			case !(Change{From: pattern}).includes(barePath): // The pattern does not cover /ws.
-			case bare.To+"*" == c.To: // The rule turns /ws into /mqtt/, as the redirect does.
+			case bare.To+"*" == c.To: // The rule turns /ws into /mqtt/, where the redirect also ends up.
 			case bare.To != inexpressible && bare.To+"/*" == c.To: // The rule turns /ws into /mqtt, so avoid the redirect.
 				stripRoute.AddPath = bare.To
 			default: // /ws needs its own route.

@@ -56,7 +56,7 @@ func textConditions(r *configs.Route) map[string]textCondition {
 // Both returns a route for the clients that match both a and b. ok is false if it finds no overlap in their sources or in their patterns
 // for a key, or if their conditions for a key differ and involve a file.
 //
-// At most one of the routes may have a share below [AllClients]. b.ExactPath is ignored.
+// At most one of the routes may have a share below [AllClients]. Their paths must be in Path, because ExactPath is not intersected.
 func Both(a, b configs.Route) (both configs.Route, ok bool) {
 	both = a
 	theirs := textConditions(&b)
@@ -83,7 +83,7 @@ func Both(a, b configs.Route) (both configs.Route, ok bool) {
 	return both, true
 }
 
-// intersect returns patterns for the strings that meet both conditions, if it finds any.
+// intersect returns patterns for the strings that meet both conditions. It finds only the two kinds of overlap below.
 func intersect(a, b textCondition) (patterns []string, ok bool) {
 	if *a.file != "" || *b.file != "" {
 		return *a.patterns, *a.file == *b.file && slices.Equal(*a.patterns, *b.patterns)
@@ -93,7 +93,7 @@ func intersect(a, b textCondition) (patterns []string, ok bool) {
 		for _, p := range pair[0] {
 			beginning, begins := strings.CutSuffix(p, "*")
 			switch {
-			case others.Match(p):
+			case others.Match(p): // Matching p as a text tests for a subset: a* includes ab*.
 				patterns = append(patterns, p)
 			case begins && !strings.Contains(beginning, "*"):
 				for _, other := range pair[1] {
@@ -116,7 +116,7 @@ func distinct(texts []string) []string {
 	})
 }
 
-// Unconditional reports whether a route has no conditions. It ignores ExactPath.
+// Unconditional reports whether a route has no conditions. The caller must check ExactPath, if it uses that field.
 func Unconditional(r configs.Route) bool {
 	for _, t := range textConditions(&r) {
 		if !t.empty() {
@@ -179,22 +179,22 @@ func Groups[K comparable](entries []Entry[K], wider func(K) iter.Seq[K], narrown
 	}
 	slices.SortStableFunc(kept, func(a, b Entry[K]) int { return ranks[b.Key] - ranks[a.Key] })
 	var groups [][]Entry[K]
-	// An entry must not get ahead of a higher-ranked entry with another target. So it may join only a group that was started in its own rank,
-	// or the last group before those, which no higher-ranked entry follows.
+	// Joining an early group could put an entry ahead of a narrower one that overrides it. So a new rank closes all groups but the last.
+	// For example, after a.x.com to A and b.y.com to B, *.y.com to A must not join the first group, where it would hide b.y.com.
 	const noRankYet = anywhere - 1
-	groupByTarget, rank := map[string]int{}, noRankYet
+	openGroupByTarget, rank := map[string]int{}, noRankYet
 	for _, e := range kept {
 		if ranks[e.Key] != rank {
 			rank = ranks[e.Key]
-			clear(groupByTarget)
+			clear(openGroupByTarget)
 			if last := len(groups) - 1; last >= 0 {
-				groupByTarget[groups[last][0].To] = last
+				openGroupByTarget[groups[last][0].To] = last
 			}
 		}
-		i, exists := groupByTarget[e.To]
+		i, exists := openGroupByTarget[e.To]
 		if !exists {
 			i = len(groups)
-			groupByTarget[e.To], groups = i, append(groups, nil)
+			openGroupByTarget[e.To], groups = i, append(groups, nil)
 		}
 		groups[i] = append(groups[i], e)
 	}

@@ -6,11 +6,11 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// KeepWebSockets keeps WebSockets that offer MQTT on a matching http route, which they would skip for a later route to a broker. nginx and
-// HAProxy stop at the first matching rule, so they never let such a client reach that broker.
+// KeepWebSockets stops WebSockets from bypassing an http route. nginx and HAProxy use the first matching rule. But if a WebSocket offers
+// the subprotocol mqtt, mqedge skips routes with protocol http and looks for a later route to a broker.
 //
-// It inserts a refusing mqtt_ws route with the same conditions after the http route. That refuses the WebSocket only as MQTT: without
-// a route to a broker, mqedge treats it as HTTP, and the http route serves it.
+// So each such http route is followed by a refusing mqtt_ws route with the same conditions. That refusal does not close the connection.
+// It ends the search for a broker, so mqedge treats the request as HTTP, and the earlier http route serves it.
 func KeepWebSockets(l *configs.Listener) {
 	brokerFollows := false
 	for i, r := range slices.Backward(l.Routes) {
