@@ -60,7 +60,7 @@ func (r *ruleReader) readRules(frontend, backend *section) (peers, clients ruleL
 	r.importForwardFor(frontend)
 	clients = append(clients, r.useBackendRefusals(frontend))
 	r.hostChangedInFrontend = r.hostChanged
-	if backend != frontend && !r.backendRulesInRoutes {
+	if backend != frontend && !r.hasSeveralOrRewritingBackends {
 		clients = append(clients, r.readBackendRules(backend)...)
 	}
 	return peers, clients
@@ -69,7 +69,7 @@ func (r *ruleReader) readRules(frontend, backend *section) (peers, clients ruleL
 // useBackendRefusals returns the use_backend lines as access rules. A line refuses its clients if the listener cannot use its backend.
 func (r *ruleReader) useBackendRefusals(f *section) ruleList {
 	var list ruleList
-	lastRefusal := 0
+	lenThroughLastRefusal := 0
 	r.section = f
 	for _, l := range f.ownLines("use_backend") {
 		if _, isMap := r.importer.readMap(l); isMap {
@@ -81,10 +81,10 @@ func (r *ruleReader) useBackendRefusals(f *section) ruleList {
 		r.noteIfRefused(l, l.arg(1))
 		next := rule{line: l, accept: r.canUse(r.importer.backends[l.arg(1)]), condition: r.parseCondition(l, l.from(2))}
 		if list = append(list, next); !next.accept {
-			lastRefusal = len(list)
+			lenThroughLastRefusal = len(list)
 		}
 	}
-	return list[:lastRefusal]
+	return list[:lenThroughLastRefusal] // Trailing accepts change nothing.
 }
 
 // writeDirectAccess sets allow, deny and the per-address limit of a listener that gets no PROXY headers.
@@ -101,6 +101,7 @@ const maxUncertainRules = 100
 // servedAddresses returns the addresses that the rules accept, and the assumptions under which they do. It adds notes about the clients for
 // whom the result may differ from HAProxy's.
 func (im *importer) servedAddresses(lists ruleLists) (served convert.Addresses, assume assumptions) {
+	assume = ordinaryClient() // No other connections, and each test has its most common result.
 	served = lists.served(assume).definitely
 	if served.Empty() {
 		served, assume = lists.servedWithBestRequest()
@@ -126,7 +127,6 @@ func (im *importer) servedAddresses(lists ruleLists) (served convert.Addresses, 
 		}
 		return refusedInDoubt, assume
 	}
-	// The result is final. Only notes remain.
 	if len(uncertain) > maxUncertainRules {
 		im.noteDifference(uncertain[0].line, exprs, served, servedInDoubt, refusedInDoubt)
 		return served, assume
@@ -184,13 +184,14 @@ func (all ruleLists) possibleErrors(assume assumptions, exprs []string) (servedI
 	for _, text := range exprs {
 		undecided[text] = true
 	}
-	for _, assume.connections = range []int{0, math.MaxInt} { // Below and above every connection limit.
-		assume.undecided = nil
-		served := all.served(assume).definitely
-		assume.undecided = undecided
-		bounds := all.served(assume)
-		servedInDoubt = servedInDoubt.Or(served.Without(bounds.definitely))
-		refusedInDoubt = refusedInDoubt.Or(bounds.possibly.Without(served))
+	for _, connections := range []int{0, math.MaxInt} { // Below and above every connection limit.
+		assume.connections = connections
+		withAssumedResults, withAnyResults := assume, assume
+		withAssumedResults.undecided, withAnyResults.undecided = nil, undecided
+		servedByMqedge := all.served(withAssumedResults).definitely
+		servedByHAProxy := all.served(withAnyResults)
+		servedInDoubt = servedInDoubt.Or(servedByMqedge.Without(servedByHAProxy.definitely))
+		refusedInDoubt = refusedInDoubt.Or(servedByHAProxy.possibly.Without(servedByMqedge))
 	}
 	return servedInDoubt, refusedInDoubt
 }
@@ -201,7 +202,7 @@ func (im *importer) noteDifference(l *line, exprs []string, served, servedInDoub
 	if !servedInDoubt.Empty() {
 		who := "clients"
 		if !served.Without(servedInDoubt).Empty() {
-			who += " from " + servedInDoubt.Origin() // Such as "10.0.0.0/8".
+			who += " from " + servedInDoubt.Origin()
 		}
 		instead := ""
 		if strings.Contains(about, "_rate") {
@@ -219,8 +220,8 @@ func (im *importer) noteDifference(l *line, exprs []string, served, servedInDoub
 // listener cannot be imported, or "".
 func (r *ruleReader) writeProxiedAccess(peers, clients ruleLists, first bind, comments map[string]string) (why string) {
 	im, l, senders := r.importer, r.listener, r.proxySenders
-	accepted, _ := im.servedAddresses(peers)
-	served, assume := im.servedAddresses(clients)
+	acceptedPeers, _ := im.servedAddresses(peers)
+	acceptedClients, assume := im.servedAddresses(clients)
 	if onlySomeSend := !senders.Empty() && !senders.Not().Empty(); first.settings.acceptProxy && onlySomeSend {
 		im.noteLooser(first.line, "accept-proxy requires a PROXY header from every peer, but proxy_protocol.trust lists only the peers of "+
 			"the expect-proxy rule; mqedge refuses other peers if they send a header, and serves them if they do not")
@@ -228,20 +229,21 @@ func (r *ruleReader) writeProxiedAccess(peers, clients ruleLists, first bind, co
 	if senders.Empty() {
 		senders = convert.Everyone()
 	}
-	trust, served, refused, ok := convert.Access{Peers: accepted, Senders: senders, Clients: served}.Listener()
-	if !ok { // mqedge would have to refuse most clients, even behind a load balancer.
+	// mqedge has one list for clients with and without a PROXY header. So it loses those that HAProxy serves only through a load balancer.
+	trust, served, lostClients, lossIsTolerable := convert.Access{Peers: acceptedPeers, Senders: senders, Clients: acceptedClients}.Listener()
+	if !lossIsTolerable {
 		return fmt.Sprintf("HAProxy accepts connections only from %s, whichever client the PROXY header names, but mqedge would also "+
 			"serve other peers that send no header: block those with a firewall, replace the rule with expect-proxy layer4 if { src … } "+
-			"for the load balancers, remove accept-proxy, and import again", accepted)
+			"for the load balancers, remove accept-proxy, and import again", acceptedPeers)
 	}
-	if !refused.Empty() {
+	if !lostClients.Empty() {
 		im.noteStricter(first.line,
 			"HAProxy refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
-				"refuses them in both cases", refused)
+				"refuses them in both cases", lostClients)
 	}
 	r.writeAccess(served, peers, clients)
 	im.writePerIP(clients, assume, l)
-	if n, exempt := im.perIPLimit(peers, assumptions{}); n > 0 && (l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP) {
+	if n, exempt := im.perIPLimit(peers, ordinaryClient()); n > 0 && (l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP) {
 		l.MaxConnectionsPerIP = n
 		im.noteLooser(first.line, "HAProxy counts the connections of each load balancer, but mqedge applies max_connections_per_ip %d to "+
 			"each client behind it", n)

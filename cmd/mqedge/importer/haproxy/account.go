@@ -48,11 +48,11 @@ func (im *importer) recordOriginal(frontend *section) {
 		}
 		return !im.isGRPCBackend(b) && evidence.Broker()
 	})
-	// A broker without a route is often just a standby. So it counts as lost only if no broker has a route, or if the rules choose
-	// backends by protocol.
+	// A broker without a route is often just a standby, unless the rules send MQTT and other protocols to different backends.
 	hasRoute := func(b *section) bool { return frontend.chosenBackends[b] }
 	unrouted := slices.DeleteFunc(slices.Clone(brokers), hasRoute)
-	lostBrokerRoute := len(unrouted) == len(brokers) || len(unrouted) > 0 && im.separatesMQTT(frontend)
+	noBrokerHasRoute := len(unrouted) == len(brokers) // Also true without brokers, so the two suspected cases below count as lost.
+	lostBrokerRoute := noBrokerHasRoute || len(unrouted) > 0 && im.separatesMQTT(frontend)
 	var mayLoseWebSockets, mayHaveUnseenBroker bool
 	if frontend.skipped && !frontend.isStatisticsPage() { // Any WebSocket of a skipped frontend may carry MQTT.
 		mayLoseWebSockets = slices.ContainsFunc(backends, func(b *section) bool {
@@ -69,7 +69,8 @@ func (im *importer) recordOriginal(frontend *section) {
 
 	hooks := slicesx.Filter(backends, func(b *section) bool { return im.isGRPCBackend(b) && im.grpcKind(frontend, b) == hookTraffic })
 	o.Hooks = len(hooks) > 0
-	lostHookRoute := o.Hooks && im.readsHTTP(frontend) && !slices.ContainsFunc(hooks, hasRoute)
+	routesHookCalls := o.Hooks && im.readsHTTP(frontend) // Otherwise the listener relays bytes and sees no gRPC calls.
+	lostHookRoute := routesHookCalls && !slices.ContainsFunc(hooks, hasRoute)
 	o.Cut = o.Broker && lostBrokerRoute || lostHookRoute // Cut: the import has dropped essential routes.
 	im.Account(o)
 }

@@ -32,13 +32,16 @@ type aclTest struct {
 }
 
 // assumptions supply what ACLs can test besides the client's address. With these fixed, a rule reduces to a set of addresses, which allow
-// and deny can express. The zero value describes an ordinary client without other connections.
+// and deny can express.
 type assumptions struct {
 	connections int             // The number of connections from the client's address.
 	undecided   map[string]bool // Non-address tests that may be true or false. The others have their usual result.
 	assumedTrue []string        // Tests about the request that are true.
-	listedIn    string          // The client is assumed to be in this file of addresses.
+	listedIn    string          // An empty address file that is treated as listing everybody, to see whether it is a blocklist.
 }
+
+// ordinaryClient assumes a client without other connections, for whom each non-address test has its usual result.
+func ordinaryClient() assumptions { return assumptions{} }
 
 // trueFor returns the client addresses for which the test is definitely true, and those for which it is possibly true.
 func (t aclTest) trueFor(assume assumptions) addressBounds {
@@ -76,13 +79,14 @@ func (r *ruleReader) parseTest(l *line, words []string) []aclTest {
 	}
 	written := words
 	words = joinSample(words)
-	t, text, listener := nonAddressTest(words), strings.ToLower(strings.Join(words, " ")), r.listener
+	t, expr, listener := nonAddressTest(words), strings.ToLower(strings.Join(words, " ")), r.listener
 	name, _, _ := strings.Cut(strings.ToLower(words[0]), "(")
 	if hasValues := len(words) > 1; r.sampleIsAlwaysEmpty(l, words[0], hasValues) {
-		return []aclTest{{text: textTest{key: configKeyOf(words[0])}}} // False for everybody. parseCondition still looks for the key sni.
+		// False for everybody. The key remains, because parseCondition drops a redundant ClientHello test next to any sni test.
+		return []aclTest{{text: textTest{key: configKeyOf(words[0])}}}
 	}
 	t.text = r.parseTextTest(words)
-	t.text.spaceInSample = misreadAfterSpace(written, t.text.key) // As in "path, lower".
+	t.text.spaceInSample = misreadAfterSpace(written, t.text.key) // HAProxy misreads "path, lower", which gets a note.
 	r.importer.noteValues(l, t.text)
 	if t.text.matchesNobody() {
 		return []aclTest{{text: t.text}} // False for everybody.
@@ -90,6 +94,7 @@ func (r *ruleReader) parseTest(l *line, words []string) []aclTest {
 	mqtt, requiresClientCert := listener.Protocol == "mqtt", listener.TLS != nil && listener.TLS.ClientAuth == "require"
 	values := words[1:]
 	excludesGRPC := r.sharedWithGRPC && r.traffic == httpTraffic // Another ruleReader handles the frontend's gRPC calls.
+	// A case that does not return leaves t a non-address test, and may guess its usual result.
 	switch {
 	case name == "src" && !r.afterUnsupportedSetSrc:
 		return r.parseSources(l, values)
@@ -97,7 +102,7 @@ func (r *ruleReader) parseTest(l *line, words []string) []aclTest {
 		return []aclTest{r.parseConnLimit(l, name, values, t)}
 	case name == "always_true" || name == "always_false":
 		return constantTest(name == "always_true")
-	case isMQTT(text):
+	case isMQTT(expr):
 		if mqtt {
 			return constantTest(true)
 		}
@@ -126,17 +131,18 @@ func (r *ruleReader) parseTest(l *line, words []string) []aclTest {
 		if matches, sameForAll := matchesListenerPorts(listener, values); sameForAll {
 			return constantTest(matches)
 		}
-	case listener.Protocol == "mqtt_ws" && webSocketTest.MatchString(text),
-		listener.Protocol == "grpc" && grpcCallTest.MatchString(text):
+	case listener.Protocol == "mqtt_ws" && webSocketTest.MatchString(expr),
+		listener.Protocol == "grpc" && grpcCallTest.MatchString(expr):
 		return constantTest(true)
-	case listener.Protocol == "grpc" && upgradeHeaderTest.MatchString(text), excludesGRPC && grpcContentTypeTest.MatchString(text):
+	case listener.Protocol == "grpc" && upgradeHeaderTest.MatchString(expr), excludesGRPC && grpcContentTypeTest.MatchString(expr):
 		return constantTest(false)
-	case isPublicRequestTest(name, text):
+	case isPublicRequestTest(name, expr):
 		if mqtt && !r.section.http() {
 			return constantTest(false)
 		}
 		t.aboutRequest = true
-	case !isRandOrHashTest(text):
+	case isRandOrHashTest(expr): // It splits the clients, so usuallyTrue stays false.
+	default:
 		t.usuallyTrue = usualResult(name, values)
 	}
 	return []aclTest{t}
@@ -149,7 +155,7 @@ var (
 	grpcCallTest = regexp.MustCompile(`^(method post|(req\.)?hdr(_beg|_sub)?\(content-type\)( -i| -m (beg|sub))* application/grpc)$`)
 )
 
-// These tests tell calls from the other requests at an address that has both. HTTP/2 forbids the headers of an upgrade.
+// These tests distinguish gRPC calls from other requests. HTTP/2 forbids the headers of an upgrade.
 var (
 	upgradeHeaderTest = regexp.MustCompile(
 		`^(req\.)?hdr(_beg|_sub)?\((upgrade|connection)\)( -i| -m (str|beg|sub))* (websocket|upgrade|-m found)$`)
@@ -216,7 +222,6 @@ func matchesListenerPorts(l *configs.Listener, values []string) (matches, sameFo
 	return listed > 0, onlyNumbers && (listed == 0 || listed == len(ports))
 }
 
-// parseSources parses the values of src, some of which may be in files.
 func (r *ruleReader) parseSources(l *line, values []string) []aclTest {
 	var prefixes []netip.Prefix
 	var files []addressFile
@@ -265,7 +270,7 @@ func (r *ruleReader) addressesIn(name string) ([]netip.Prefix, error) {
 		if text = strings.TrimSpace(text); text == "" || text[0] == '#' {
 			continue
 		}
-		p, ok := parseNetwork(strings.Fields(text)[0]) // in a map, a value follows
+		p, ok := parseNetwork(strings.Fields(text)[0]) // In a map, a value follows.
 		if !ok {
 			return all, fmt.Errorf("%s: %s is not an address", name, convert.Quote(text))
 		}

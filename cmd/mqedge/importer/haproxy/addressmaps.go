@@ -61,7 +61,7 @@ func (r *ruleReader) formsOfIPv4() (plain, mapped bool) {
 	if allSendProxyHeader {
 		return true, false
 	}
-	someAreForwarded := !r.proxySenders.Empty() || !r.forwarders.Empty()
+	someAreForwarded := !r.proxySenders.Empty() || !r.setSrcPeers.Empty()
 	plain = someAreForwarded
 	for _, b := range r.binds {
 		for _, address := range b.addresses {

@@ -17,8 +17,7 @@ func (l *line) addRisk(format string, args ...any) {
 	}
 }
 
-// classify looks up each line of a section in the [keywordTable], whose [class] says whether the keyword is translated or skipped, and
-// records the line's risks and notes.
+// classify looks up each line of a section in the [keywordTable], and records the line's risks and notes.
 func (im *importer) classify(s *section) {
 	scope := s.kind
 	switch s.kind {
@@ -30,11 +29,13 @@ func (im *importer) classify(s *section) {
 	}
 	for _, l := range slices.Concat(s.lines, s.linesInsideIf) {
 		words := l.words
-		if (words[0] == "no" || words[0] == "default") && len(words) > 1 && !l.begins("no", "log") {
+		// The prefix no turns a keyword off, and default resets it. "no log" has its own row in the table.
+		isTurnedOff := (words[0] == "no" || words[0] == "default") && len(words) > 1 && !l.begins("no", "log")
+		if isTurnedOff {
 			words = words[1:]
 		}
 		k, matchedWords := im.keywords.find(scope, words)
-		isTurnedOff, isUnknown := len(words) < len(l.words), k.class == risky && matchedWords == 0
+		isUnknown := k.class == risky && matchedWords == 0 // find treats unknown keywords as risky.
 		if !isTurnedOff || isUnknown {
 			l.recordKeyword(k, "")
 		}
@@ -59,12 +60,13 @@ func (im *importer) classify(s *section) {
 	}
 }
 
-// recordKeyword records the risk or the note of a keyword.
+// recordKeyword records what skipping a keyword costs. Skipping a risky one may admit more clients, a limiting one fewer, and a noticeable
+// one only changes how they are served.
 func (l *line) recordKeyword(k keyword, prefix string) {
 	switch {
 	case k.class == risky:
 		l.addRisk("%s%s", prefix, k.note)
-	case k.class == noticeable && l.arg(slices.Index(l.words, k.name)+1) == "0": // A limit of 0 is off, so nothing is lost.
+	case k.class == noticeable && l.arg(slices.Index(l.words, k.name)+1) == "0": // 0 turns the feature off, so nothing is lost.
 	case k.note != "":
 		k.note = prefix + k.note
 		l.keywordNotes = append(l.keywordNotes, k)
@@ -148,7 +150,6 @@ func (im *importer) resolversOf(s *section) []*section {
 	return all
 }
 
-// reportRisks reports the risks of all lines in the sections.
 func (im *importer) reportRisks(sections ...*section) {
 	for _, s := range sections {
 		for _, l := range slices.Concat([]*line{s.head}, s.lines, s.linesInsideIf) {
@@ -188,8 +189,9 @@ func (im *importer) reportKeywordNotes(s *section) {
 			}
 		}
 	}
-	if s.kind == "defaults" { // It may have no frontend, and its risks must not go unmentioned.
-		im.Server(func() { im.reportRisks(s) }) // Server scopes the risks, which would otherwise affect all listeners.
+	if s.kind == "defaults" { // Report its risks even if no frontend uses it.
+		// Within im.Server, a risk drops only the listeners that the callback adds, here none.
+		im.Server(func() { im.reportRisks(s) })
 	}
 }
 
@@ -203,7 +205,6 @@ func (im *importer) noteHarmless(l *line, text string) {
 	im.note(l, "%s", text)
 }
 
-// servesHTTP reports whether any imported listener reads HTTP requests or gRPC calls.
 func (im *importer) servesHTTP() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(im.Config.Listeners)), readsHeaders)
 }

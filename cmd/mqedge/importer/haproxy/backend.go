@@ -23,9 +23,9 @@ func (im *importer) mainBackend(f *section) (*section, string) {
 		return nil, "it uses no backend that has servers"
 	}
 	preferred := []func(*section) bool{im.hasServers}
-	if im.readsHTTP(f) && !im.isWeb(f) { // Prefer EMQX's hooks and WebSockets to other backends.
-		hooks := func(b *section) bool { return im.isGRPCBackend(b) && im.grpcKind(f, b) == hookTraffic }
-		preferred = []func(*section) bool{hooks, im.isWebSocketBackend, im.hasServers}
+	if im.readsHTTP(f) && !im.isWeb(f) { // The frontend has gRPC backends, only WebSocket brokers, or an unsupported rewrite.
+		isHookBackend := func(b *section) bool { return im.isGRPCBackend(b) && im.grpcKind(f, b) == hookTraffic }
+		preferred = []func(*section) bool{isHookBackend, im.isWebSocketBackend, im.hasServers}
 	}
 	for _, wanted := range preferred {
 		if i := slices.IndexFunc(all, wanted); i >= 0 {
@@ -77,8 +77,8 @@ func (r *ruleReader) canUse(b *section) bool {
 	case r.sharedWithGRPC: // Another ruleReader handles the frontend's gRPC backends.
 		return !im.isGRPCBackend(b)
 	case r.traffic == webSocketTraffic:
-		hasOneBackendWithoutRewrites := !r.backendRulesInRoutes
-		return hasOneBackendWithoutRewrites || im.isWebSocketBackend(b)
+		// A sole backend was recognized as a broker together with its frontend, so it need not look like one by itself.
+		return !r.hasSeveralOrRewritingBackends || im.isWebSocketBackend(b)
 	}
 	return true
 }
@@ -86,16 +86,16 @@ func (r *ruleReader) canUse(b *section) bool {
 // noteIfRefused adds a note if HAProxy serves the clients of a backend that mqedge refuses.
 func (r *ruleReader) noteIfRefused(l *line, name string) {
 	b := r.importer.backends[name]
-	servedByOtherReader := r.sharedWithGRPC && b != nil && r.importer.hasServers(b)
+	// If gRPC and HTTP share the frontend, each has a ruleReader, and one of the two takes any backend with servers.
+	servedByEitherReader := r.sharedWithGRPC && b != nil && r.importer.hasServers(b)
 	refusedByHAProxyToo := b != nil && b.isDisabledOrEmpty()
-	if name != "" && !refusedByHAProxyToo && !r.canUse(b) && !servedByOtherReader {
+	if name != "" && !refusedByHAProxyToo && !r.canUse(b) && !servedByEitherReader {
 		r.importer.noteStricter(l,
 			"backend %s does not exist or has no servers for a listener with protocol %s, so its clients are refused",
 			convert.Quote(name), r.listener.Protocol)
 	}
 }
 
-// firstWebSocketBackend returns the frontend's first backend for MQTT over WebSocket, or nil.
 func (im *importer) firstWebSocketBackend(f *section) *section {
 	for _, b := range im.usableBackends(f) {
 		if im.isWebSocketBackend(b) {

@@ -53,13 +53,15 @@ func (r *ruleReader) withBackendRules(f *section, routes routeList) routeList {
 	return all
 }
 
-// translateBackendRules translates the rules of a backend, and adds notes about those that routes cannot have.
+// translateBackendRules turns the rules of a backend into routes, and adds notes about those that routes cannot express.
 func (r *ruleReader) translateBackendRules(b *section) backendRules {
 	reader := *r // A copy, so that set-src in one backend changes nothing for the others.
 	reader.routeRules, reader.headers = nil, map[string]string{}
-	im, lists := r.importer, reader.separateRouteRules(reader.readBackendRules(b)) // This also fills reader.routeRules.
-	served, _ := im.servedAddresses(lists)
-	for _, each := range slices.Concat(lists...) {
+	im := r.importer
+	allRules := reader.readBackendRules(b)
+	addressRules := reader.separateRouteRules(allRules) // The other rules go into reader.routeRules.
+	served, _ := im.servedAddresses(addressRules)
+	for _, each := range slices.Concat(addressRules...) {
 		im.noteCopiedAddresses(each, "the source conditions of the routes")
 		if each.hasConnLimit() {
 			im.noteLooser(each.line, "skipped, so these clients have no connection limit: "+
@@ -67,14 +69,15 @@ func (r *ruleReader) translateBackendRules(b *section) backendRules {
 		}
 	}
 	routes := reader.applyRules(routeList{{Route: convert.AnyClient(), backend: b}}, reader.routeRules)
-	switch refused, refusedAddresses := refuseAll(), served.Not(); {
+	switch refusedAddresses := served.Not(); {
 	case served.Empty():
-		routes = refused
+		routes = refuseAll()
 	case !refusedAddresses.Empty():
-		refused[0].Source = refusedAddresses.Prefixes()
-		routes = append(refused, routes...)
+		refusal := convert.AnyClient()
+		refusal.Refuse, refusal.Source = true, refusedAddresses.Prefixes()
+		routes = append(routeList{{Route: refusal}}, routes...)
 	}
-	return backendRules{routes, reader.headers}
+	return backendRules{routes: routes, headers: reader.headers}
 }
 
 // hasRules reports whether a backend may refuse or change requests.

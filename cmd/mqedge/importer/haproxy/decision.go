@@ -15,7 +15,8 @@ const maxRoutes = 1000
 // routeList is an ordered list of routes. A client takes the first route that it matches, and the last route matches all clients. A route
 // cannot negate a condition, but a list can: the clients that meet the condition take an earlier route.
 //
-// Until [withExactPaths], a path in these routes matches only itself, unless it has a * or its route has StripPath.
+// In mqedge, the path /a also matches /a/b. In a routeList it matches only /a, as in HAProxy, unless its route has StripPath.
+// [withExactPaths] converts it at the end.
 type routeList []backendRoute
 
 func refuseAll() routeList {
@@ -30,19 +31,19 @@ func (c condition) ifElseRoutes(l *configs.Listener, ifTrue, ifFalse routeList) 
 	if c.unless {
 		ifTrue, ifFalse = ifFalse, ifTrue
 	}
-	// Build from the end, like short-circuit evaluation: a client that passes a literal goes on to the next literal of the term (AND),
-	// and a client that fails goes on to the next term (OR).
+	// A condition is an OR of terms, and a term is an AND of literals (ACLs). Build from the end: a client that passes a literal goes on to
+	// the next literal, and a client that fails goes on to the next term.
 	routes = ifFalse
 	for _, term := range slices.Backward(c.terms) {
 		termRoutes := ifTrue
 		for _, each := range slices.Backward(term) {
-			const invert = false // The swap below handles negation.
-			matching, _ := each.routes(l, invert)
+			const invert = false                      // The swap below handles negation.
+			alternatives, _ := each.routes(l, invert) // A routable condition cannot fail here.
 			ifMatch, ifNoMatch := termRoutes, routes
 			if each.negated {
 				ifMatch, ifNoMatch = ifNoMatch, ifMatch
 			}
-			if termRoutes, ok = ifMatch.narrowedTo(matching...); !ok || len(termRoutes)+len(ifNoMatch) > maxRoutes {
+			if termRoutes, ok = ifMatch.narrowedTo(alternatives...); !ok || len(termRoutes)+len(ifNoMatch) > maxRoutes {
 				return nil, false
 			}
 			termRoutes = append(termRoutes, ifNoMatch...).simplified()
@@ -89,7 +90,7 @@ func (r backendRoute) sameResult(other backendRoute) bool {
 		slices.Equal(r.rewrites, other.rewrites)
 }
 
-// textCondition is a condition of a route on a text.
+// textCondition is one condition of a route, such as sni with sni_file.
 type textCondition struct {
 	patterns []string
 	file     string
@@ -126,25 +127,27 @@ func includes(patterns []string, others ...string) bool {
 }
 
 // intersect restricts route a to the clients that also match b. overlap is false if there are none. expressible is false if a single route
-// cannot describe them.
+// cannot describe them: it has one file and one list of alternatives per key, so it cannot require both /a* and /*b.
 func intersect(a, b configs.Route) (both configs.Route, overlap, expressible bool) {
+	inexpressible := func() (configs.Route, bool, bool) { return a, false, false }
 	if a.SourceFile != "" && b.Source != nil || a.Source != nil && b.SourceFile != "" { // A route ORs source and source_file.
-		return a, false, false
+		return inexpressible()
 	}
 	bTexts := textConditions(b)
 	for i, aText := range textConditions(a) {
-		if aText.empty() || bTexts[i].empty() {
+		bText := bTexts[i]
+		if aText.empty() || bText.empty() {
 			continue
 		}
-		if aText.file != bTexts[i].file {
-			return a, false, false
+		if aText.file != bText.file {
+			return inexpressible()
 		}
-		if includes(aText.patterns, bTexts[i].patterns...) || includes(bTexts[i].patterns, aText.patterns...) {
+		if includes(aText.patterns, bText.patterns...) || includes(bText.patterns, aText.patterns...) {
 			continue
 		}
 		for _, p := range aText.patterns {
-			if slices.ContainsFunc(bTexts[i].patterns, func(q string) bool { return overlapInPart(p, q) }) {
-				return a, false, false
+			if slices.ContainsFunc(bText.patterns, func(q string) bool { return overlapInPart(p, q) }) {
+				return inexpressible()
 			}
 		}
 	}
@@ -166,7 +169,7 @@ func overlapInPart(p, q string) bool {
 
 // withExactPaths moves the patterns that do not end with * to exact_path, because path would also match all that is below them.
 func withExactPaths(r configs.Route) configs.Route {
-	if r.StripPath {
+	if r.StripPath { // Its path is the prefix to strip.
 		return r
 	}
 	patterns := r.Path

@@ -20,12 +20,12 @@ func (r *ruleReader) keepEmptyBlocklists(lists ruleLists) (kept []string) {
 			if !f.empty || slices.Contains(kept, f.name) {
 				continue
 			}
-			// Evaluate the rules for all addresses twice: with the file empty, and as if it listed everybody.
-			var ordinaryClient assumptions
-			servedNow, servedIfListed := lists.served(ordinaryClient).definitely, lists.served(assumptions{listedIn: f.name}).definitely
+			// Compare the addresses that the rules serve now with those that they would serve if the file listed everybody.
+			servedNow := lists.served(ordinaryClient()).definitely
+			servedIfListed := lists.served(assumptions{listedIn: f.name}).definitely
 			listingOnlyRefuses := servedIfListed.Without(servedNow).Empty() && !sameAddresses(servedIfListed, servedNow)
-			halfStayServed := servedIfListed.Most()
-			if isBlocklist := listingOnlyRefuses && !halfStayServed; !isBlocklist {
+			exemptsHalfOrMore := servedIfListed.Most() // deny_file exempts nobody, so it would be a poor translation.
+			if isBlocklist := listingOnlyRefuses && !exemptsHalfOrMore; !isBlocklist {
 				continue
 			}
 			if !servedIfListed.Empty() {
@@ -53,37 +53,38 @@ func (r *ruleReader) withBlocklists(routes []configs.Route) (all []configs.Route
 	return append(all, routes...)
 }
 
-// allowsSourceFiles reports whether routes can name empty files in source_file. A route ORs source and source_file, so the result is false
-// if a route might need to AND two address tests, such as a frontend's and a backend's.
+// allowsSourceFiles reports whether routes can name empty files in source_file. They cannot if a route might need to AND two address tests,
+// because a route ORs source and source_file. An AND can span rules: if "allow if { src A }" skips a refusing route,
+// "use_backend b if { src B }" needs a route for the clients in both A and B.
 func (r *ruleReader) allowsSourceFiles() bool {
 	f := r.frontend
 	testsAddresses := func(b *section) bool { return b != f && b.testsAddresses() }
-	if r.sharedWithGRPC { // Two ruleReaders write this listener's routes.
+	if r.sharedWithGRPC { // A second ruleReader adds routes, whose tests are unknown here.
 		return false
 	}
-	if r.backendRulesInRoutes && slices.ContainsFunc(r.importer.usableBackends(f), testsAddresses) {
+	if r.hasSeveralOrRewritingBackends && slices.ContainsFunc(r.importer.usableBackends(f), testsAddresses) {
 		return false
 	}
-	reader := *r // A copy that parses conditions as the frontend's use_backend lines see them.
-	reader.section, reader.hostChanged = f, r.hostChangedInFrontend
-	rules, addressTests, needsAnd := slices.Concat(r.routeRules...), 0, false
+	reader := r.forUseBackendLines(f)
+	rules := slices.Concat(r.routeRules...) // The access rules that become routes.
+	totalAddressTests, someTestIsAnded := 0, false
 	for _, l := range f.ownLines("use_backend") {
 		rules = append(rules, rule{line: l, condition: reader.parseCondition(l, l.from(2))})
 		if mapUse.MatchString(l.arg(1)) { // It may be a map of addresses.
-			addressTests++
+			totalAddressTests++
 		}
 	}
 	for _, each := range rules {
 		for _, term := range each.condition.terms {
-			n := slicesx.Count(term, func(l literal) bool { return slices.ContainsFunc(l.tests, aclTest.dependsOnAddress) })
+			addressTests := slicesx.Count(term, func(l literal) bool { return slices.ContainsFunc(l.tests, aclTest.dependsOnAddress) })
 			negates := each.condition.unless || slices.ContainsFunc(term, func(l literal) bool { return l.negated })
-			addressTests += n
-			// Clients that match a negated test, an accept or a path rewrite go on to later routes, which must then include this test.
-			matchContinues := negates || each.accept || each.rewrites
-			needsAnd = needsAnd || n > 1 || n == 1 && matchContinues
+			totalAddressTests += addressTests
+			andedWithLaterRules := negates || each.accept || each.rewrites // Later rules still decide about the matching clients.
+			someTestIsAnded = someTestIsAnded || addressTests > 1 || addressTests == 1 && andedWithLaterRules
 		}
 	}
-	return addressTests == 1 || !needsAnd // An AND takes two tests.
+	mayAndTwoAddressTests := someTestIsAnded && totalAddressTests > 1
+	return !mayAndTwoAddressTests
 }
 
 // dependsOnAddress reports whether a test names a file of addresses, or is true for some addresses but not all.
@@ -98,7 +99,7 @@ func (s *section) testsAddresses() bool {
 
 // withSourceFiles returns the condition with a test of source_file for each empty file, if routes can have that.
 func (r *ruleReader) withSourceFiles(c condition) condition {
-	if !r.useSourceFiles || !c.routable(r.listener) {
+	if !r.emptyFilesAsSourceFile || !c.routable(r.listener) {
 		return c
 	}
 	changed := condition{unless: c.unless}
@@ -112,11 +113,12 @@ func (r *ruleReader) withSourceFiles(c condition) condition {
 	return changed
 }
 
+// separateEmptyFiles gives each empty file its own test among the ORed tests of an ACL.
 func (r *ruleReader) separateEmptyFiles(tests []aclTest) (all []aclTest) {
 	for _, t := range tests {
 		for _, f := range t.files {
 			if f.empty {
-				// The file's future addresses are unknown, so this counts as a non-address test.
+				// An address test would be copied as an empty list. A textTest becomes a route condition, here source_file.
 				sourceFile := textTest{key: "source", files: []string{r.importer.File(f.name)}}
 				all = append(all, aclTest{nonAddressExpr: "src -f " + f.name, text: sourceFile})
 			}

@@ -18,7 +18,7 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 		return nil, err
 	}
 	named := strings.Join(paths, ", ")
-	sections, macros, err := read(files)
+	sections, preprocessorLines, err := read(files)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 		return nil, err
 	}
 	im := importer{
-		Draft: draft, protocol: o.Protocol, keywords: keywords(), global: &section{kind: "global", head: &line{}},
+		Draft: draft, protocolFlag: o.Protocol, keywords: keywords(), global: &section{kind: "global", head: &line{}},
 		backends: map[string]*section{}, resolvers: map[string]*section{}, imported: map[*section]bool{}, upstreamByContent: map[string]string{},
 		upstreamByKey: map[upstreamKey]string{}, serverCache: map[*section][]server{}, evidenceCache: map[*section]convert.Stream{},
 		getsMQTTPath: map[*section]bool{}, nameFiles: map[nameFile]textTest{},
@@ -51,8 +51,9 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 		}
 	}
 	im.importLogs(sections)
-	im.reportRisks(im.global, &section{head: &line{}, lines: macros})
-	for _, l := range macros {
+	preprocessorSection := &section{head: &line{}, lines: preprocessorLines} // Lines such as .if belong to no real section.
+	im.reportRisks(im.global, preprocessorSection)
+	for _, l := range preprocessorLines {
 		if isOutermostIf := l.begins(".if") && !l.insideIf; isOutermostIf {
 			im.noteStricter(l, "the importer cannot evaluate this condition, so all lines up to .endif are skipped")
 		}
@@ -63,7 +64,7 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 			im.note(s.head, convert.ProtectedPage)
 		}
 	}
-	const exampleOrigin = "haproxy.cfg:12" // The header of the result explains its comments with this example.
+	const exampleOrigin = "haproxy.cfg:12" // For the result's header.
 	result := im.Finish(paths[0], "haproxy", exampleOrigin)
 	// LostBrokers are frontends for MQTT or hooks that were left out. The caller has a more specific error for them.
 	if im.Empty() && result.LostBrokers == nil {
@@ -84,7 +85,7 @@ func nothingImportedError(file string, sections []*section) error {
 // importer holds the sections and caches of one import, and the Draft of its result.
 type importer struct {
 	*convert.Draft
-	protocol          string
+	protocolFlag      string
 	keywords          keywordTable
 	global            *section // The lines of all global sections.
 	globalSpans       []convert.Span
@@ -130,7 +131,10 @@ func (im *importer) noteLooserOrStricter(looser bool, l *line, format string, ar
 // place names a line by its keyword, and an option also by its name.
 func (l *line) place() convert.Place {
 	at := l.at
-	if first := l.words[0]; len(l.words) > 1 && (first == "option" || first == "timeout" || first == "no" || first == "stats" || first == "http-check" || first == "tcp-check") {
+	first := l.words[0]
+	hasTwoWordName := first == "option" || first == "timeout" || first == "no" || first == "stats" ||
+		first == "http-check" || first == "tcp-check"
+	if len(l.words) > 1 && hasTwoWordName {
 		at.Word = first + " " + l.words[1]
 	}
 	return at
@@ -159,7 +163,6 @@ func (im *importer) collect(sections []*section) {
 	}
 }
 
-// importFrontend imports the listeners of a frontend or a listen section.
 func (im *importer) importFrontend(f *section) {
 	if f.disabled() || f.head.insideIf {
 		f.skipped = true
@@ -182,7 +185,7 @@ func (im *importer) importFrontend(f *section) {
 	}
 	if b == nil {
 		im.skip(f, "left out, because %s", why)
-		im.noteComputed(f)
+		im.noteComputedBackendNames(f)
 		return
 	}
 	traffic, why := im.trafficOf(f, b)
@@ -197,19 +200,19 @@ func (im *importer) importFrontend(f *section) {
 	ports := portsOf(binds)
 	if !im.hasServers(b) {
 		im.skip(f, "left out, because %s %s has no server that can be imported", b.kind, convert.Quote(b.name))
-		im.noteComputed(f)
+		im.noteComputedBackendNames(f)
 		return
 	}
 	if f.evaluates("dst_port") || b.evaluates("dst_port") || len(ports) > 1 && b.hasServerWithoutPort() {
 		binds = splitByPort(binds)
 	}
-	groupedBinds := convert.Kinds(binds, sameSettings)
-	for _, group := range groupedBinds {
-		im.importListener(f, b, group, traffic, cmp.Or(group[0].settings.port, ports[0]))
+	bindsPerListener := convert.Kinds(binds, sameSettings) // Kinds groups by equal settings.
+	for _, group := range bindsPerListener {
+		defaultServerPort := cmp.Or(group[0].settings.port, ports[0]) // settings.port is 0 without splitByPort.
+		im.importListener(f, b, group, traffic, defaultServerPort)
 	}
 }
 
-// portsOf returns the different ports of binds.
 func portsOf(binds []bind) []int {
 	var all []int
 	for _, b := range binds {
@@ -246,6 +249,7 @@ func (im *importer) trafficOf(f, b *section) (kind trafficKind, why string) {
 	if protocol, _ := im.protocolEvidence(f, b, nil).Protocol(); protocol == "mqtt_ws" {
 		return webSocketTraffic, ""
 	}
+	// isWeb and sharesWithGRPC reject frontends with unsupported path rewrites.
 	return streamTraffic, "left out, because mqedge cannot rewrite its requests in this way: keep HAProxy for it"
 }
 
@@ -264,7 +268,6 @@ func (im *importer) isGRPCBackend(b *section) bool {
 	return false
 }
 
-// skip adds a note that a frontend is not imported.
 func (im *importer) skip(s *section, format string, args ...any) {
 	s.skipped = true
 	im.noteStricter(s.head, format, args...)

@@ -9,35 +9,35 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// parseConnLimit parses a test such as "sc0_conn_cur ge 10", which counts the connections that "track-sc0 src" tracks. It returns t
-// unchanged if the test is not a limit per address. The number becomes the limit whether the test says ge or gt, so it can be off by one.
-func (r *ruleReader) parseConnLimit(l *line, fetch string, words []string, t aclTest) aclTest {
-	number, op := wordAt(words, 1), wordAt(words, 0)
-	if len(words) == 1 {
-		number, op = strings.TrimSuffix(op, ":"), "ge"
+// parseConnLimit parses a test such as "sc0_conn_cur ge 10", which counts the connections that "track-sc0 src" tracks. raw holds the test's
+// whole text, and is returned if the test is not a limit per address. ge and gt give the same limit, so it can be off by one.
+func (r *ruleReader) parseConnLimit(l *line, fetch string, words []string, raw aclTest) aclTest {
+	op, number := wordAt(words, 0), wordAt(words, 1)
+	if len(words) == 1 { // "10", or the open range "10:".
+		op, number = "ge", strings.TrimSuffix(words[0], ":")
 	}
 	n, ok := convert.Count(number)
 	if !ok || n == 0 || len(words) > 2 || !slices.Contains([]string{"eq", "ge", "gt", "le", "lt"}, op) {
-		return t
+		return raw
 	}
 	counter := strings.TrimSuffix(fetch, "_conn_cur")
 	if counter == "sc" { // sc_conn_cur(0) means sc0_conn_cur.
-		_, argument, _ := strings.Cut(t.nonAddressExpr, "(")
+		_, argument, _ := strings.Cut(raw.nonAddressExpr, "(")
 		counter += argument[:min(1, len(argument))]
 	}
 	if r.nonAddressCounters[counter] {
-		return t
+		return raw
 	}
 	tracked, counted := r.tracked[counter]
-	if counter == "src" {
+	if counter == "src" { // src_conn_cur looks the address up, whichever counter tracks it.
 		for _, each := range r.tracked {
 			tracked, counted = tracked.Or(each), true
 		}
 	}
 	if !counted {
 		tracked = convert.Everyone()
-		mayNameTable := strings.Contains(t.nonAddressExpr, "(") // Other sections may fill that stick table.
-		if r.secondPass && !mayNameTable {                      // Only the second pass has seen all track-sc rules.
+		mayNameTable := strings.Contains(raw.nonAddressExpr, "(") // Other sections may fill that stick table.
+		if r.secondPass && !mayNameTable {                        // Only the second pass has seen all track-sc rules.
 			r.importer.noteStricter(l,
 				"without tcp-request connection track-sc0 src, HAProxy counts no connections here and never applies "+
 					"this limit, but mqedge does apply it")
@@ -57,7 +57,7 @@ type limitGroup struct {
 const maxLimits = 100
 
 // perIPLimit returns the connection limit that covers the most addresses, because a listener has only one, and the addresses that have no
-// limit. It adds notes about the other limits.
+// limit. If those are the largest group, it returns 0. It adds notes about the other limits.
 func (im *importer) perIPLimit(lists ruleLists, assume assumptions) (limit int, unlimited convert.Addresses) {
 	var all []limitGroup
 	for _, list := range lists {
@@ -100,30 +100,31 @@ func (im *importer) perIPLimit(lists ruleLists, assume assumptions) (limit int, 
 	if len(all) == 0 {
 		return 0, convert.Addresses{}
 	}
-	largest := limitGroup{clients: stillServed}
+	unlimited = stillServed
+	mostCommon := limitGroup{limit: 0, clients: unlimited}
 	for _, l := range all {
-		if l.clients.Size() >= largest.clients.Size() {
-			largest = l
+		if l.clients.Size() >= mostCommon.clients.Size() {
+			mostCommon = l
 		}
 	}
 	for _, l := range all {
 		switch {
-		case l.limit == largest.limit:
-		case largest.limit == 0:
+		case l.limit == mostCommon.limit:
+		case mostCommon.limit == 0:
 			im.noteLooser(l.line,
 				"HAProxy limits each address in %s to %d connections and does not limit others, but mqedge has one limit "+
 					"per listener, so none is imported: set max_connections_per_ip, which applies to all clients except those in unlimited",
 				l.clients, l.limit)
 		default:
-			isLooser := l.limit < largest.limit
+			isLooser := l.limit < mostCommon.limit
 			im.noteLooserOrStricter(isLooser, l.line, "HAProxy limits each address in %s to %d connections, but mqedge has one limit per "+
-				"listener, so max_connections_per_ip %d applies to them too", l.clients, l.limit, largest.limit)
+				"listener, so max_connections_per_ip %d applies to them too", l.clients, l.limit, mostCommon.limit)
 		}
 	}
-	if largest.limit == 0 {
+	if mostCommon.limit == 0 {
 		return 0, convert.Addresses{}
 	}
-	return largest.limit, stillServed
+	return mostCommon.limit, unlimited
 }
 
 func (im *importer) writePerIP(lists ruleLists, assume assumptions, l *configs.Listener) {

@@ -49,7 +49,6 @@ func (im *importer) readMap(l *line) (m backendMap, ok bool) {
 	return m, true
 }
 
-// backendNames returns the backends that a use_backend line can lead to.
 func (im *importer) backendNames(l *line) []string {
 	if !strings.Contains(l.arg(1), "%[") {
 		return []string{l.arg(1)}
@@ -70,9 +69,8 @@ func (im *importer) computedRules(f *section) []*line {
 	})
 }
 
-// noteComputed is for a frontend that is left out for lack of servers. It adds a note to each computed rule, because the rule may lead to
-// servers that the importer cannot find.
-func (im *importer) noteComputed(f *section) {
+// noteComputedBackendNames is for a frontend that seems to lack servers, because a computed name may hide them.
+func (im *importer) noteComputedBackendNames(f *section) {
 	for _, l := range im.computedRules(f) {
 		im.noteStricter(l, computedNote+": write a use_backend rule for each backend, and import again")
 	}
@@ -88,8 +86,8 @@ func (r *ruleReader) applyMap(l *line, later, fallback backendChoice) backendCho
 		return fallback
 	}
 	if !ok || !r.supports(m) {
-		servedByLaterRules := later.catchAll != nil || later.reversedRoutes != nil
-		im.noteLooserOrStricter(servedByLaterRules, l, computedNote+", so these clients %s", later.describe())
+		looserThanHAProxy := later.catchAll != nil || later.reversedRoutes != nil // Later rules serve the map's clients.
+		im.noteLooserOrStricter(looserThanHAProxy, l, computedNote+", so these clients %s", later.describe())
 		return later
 	}
 	im.note(l, "the entries of the map are copied into the routes: import again after a change, because a route that you add "+
@@ -98,27 +96,27 @@ func (r *ruleReader) applyMap(l *line, later, fallback backendChoice) backendCho
 	im.noteUnmatched(l, m.commented())
 
 	c := r.comparisonOf(m.sample)
-	lastRoute := r.resolveBackend(l, mapRoute{convert.AnyClient(), m.otherwise}, fallback)
+	routeKey := c.key // Such as sni or path.
+	backendIfUnlisted := r.resolveBackend(l, mapRoute{convert.AnyClient(), m.otherwise}, fallback).backend
 	var routes []mapRoute
 	if m.looksUpClientAddress() {
 		routes = r.addressRoutes(m)
 	} else {
-		routes = im.nameRoutes(m, c, lastRoute.backend)
+		routes = im.nameRoutes(m, c, backendIfUnlisted)
 	}
-	// Clients with an unlisted value get the map's default backend, but clients without any value get the fallback. So a route for "*" takes
-	// the former, and lastRoute the latter.
-	if mayLackValue := !m.looksUpClientAddress() && c.key != "path"; mayLackValue && lastRoute.backend != fallback.catchAll {
-		routes = append(routes, mapRoute{convert.TextRoute(c.key, []string{"*"}), m.otherwise})
-		lastRoute.backend = fallback.catchAll
+	// A client without any value, such as one without SNI, gets default_backend. If unlisted values go elsewhere, they need a route for "*".
+	catchAll := backendIfUnlisted
+	if mayLackValue := !m.looksUpClientAddress() && routeKey != "path"; mayLackValue && backendIfUnlisted != fallback.catchAll {
+		routes = append(routes, mapRoute{convert.TextRoute(routeKey, []string{"*"}), m.otherwise})
+		catchAll = fallback.catchAll
 	}
 	var list routeList
 	for _, each := range routes {
 		list = append(list, r.resolveBackend(l, each, fallback))
 	}
-	return append(list, lastRoute).backendChoice() // Of lastRoute, this uses only the backend.
+	return append(list, backendRoute{Route: convert.AnyClient(), backend: catchAll}).backendChoice()
 }
 
-// resolveBackend finds the backend of a route.
 func (r *ruleReader) resolveBackend(l *line, m mapRoute, fallback backendChoice) backendRoute {
 	b := r.importer.backends[m.backend]
 	if b == nil {
@@ -148,8 +146,8 @@ func (r *ruleReader) reachedBackendRules() []*line {
 }
 
 func (r *ruleReader) mapSampleIsAlwaysEmpty(m backendMap) bool {
-	const hasValues = true // The map's keys.
-	return r.sampleIsAlwaysEmpty(m.line, m.sample, hasValues)
+	const comparesWithValues = true // So a false boolean is not empty: it could match the key 0.
+	return r.sampleIsAlwaysEmpty(m.line, m.sample, comparesWithValues)
 }
 
 // supports reports whether routes have a condition for the sample of a map.
@@ -233,7 +231,7 @@ func (im *importer) nameRoutes(m backendMap, c comparison, others *section) []ma
 	return routes
 }
 
-// noteOddHosts adds notes about the host names of a map that HAProxy matches only with capitals or a trailing dot.
+// noteOddHosts adds notes about keys such as "Example.com" or "example.com.". HAProxy matches only that spelling, but mqedge matches all.
 func (im *importer) noteOddHosts(m backendMap, c comparison) {
 	backends := map[string]string{}
 	var odd []convert.Entry[string]

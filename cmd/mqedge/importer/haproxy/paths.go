@@ -61,11 +61,11 @@ func (list routeList) forPathsBeforeRewrite(l *line) (routes routeList, ok bool)
 		}
 		for _, r := range list {
 			switch {
-			case r.Path == nil || includes(r.Path, c.To):
+			case r.Path == nil || includes(r.Path, c.To): // r matches all the new paths.
 				r.Path = from.Path
 			case slices.ContainsFunc(r.Path, func(p string) bool { return overlapInPart(p, c.To) }):
-				return nil, false
-			default:
+				return nil, false // As for /*.php and /new/*: the pattern has no prefix to swap back.
+			default: // Each pattern is within c.To, like /new/a, or outside it.
 				if r.Path = clientPatterns(c, r.Path); r.Path == nil {
 					continue
 				}
@@ -92,7 +92,7 @@ func clientPatterns(c convert.Change, patterns []string) (all []string) {
 
 // changePaths replaces each route whose requests get another path by routes with strip_path and add_path.
 func (im *importer) changePaths(routes routeList) (all routeList) {
-	noted := map[string]bool{} // One note is enough for all spellings of a path.
+	noted := map[string]bool{} // /ws and /WS share one note.
 	for i, r := range routes {
 		if r.rewrites == nil {
 			all = append(all, r)
@@ -102,24 +102,25 @@ func (im *importer) changePaths(routes routeList) (all routeList) {
 		if len(r.rewrites) > 1 {
 			im.noteLooser(r.rewrites[1], "mqedge cannot change a path a second time, so clients can reach other paths of the endpoints")
 		}
-		original, changed := r.Route, []configs.Route{r.Route}
-		if !r.Refuse {
-			changed = rewriteOf(l).Routes(r.Route)
+		original, replacements := r.Route, []configs.Route{r.Route}
+		if !original.Refuse {
+			replacements = rewriteOf(l).Routes(original) // These refuse the paths whose rewrite no route can express.
 		}
-		for _, replacement := range changed {
+		for _, replacement := range replacements {
 			r.Route = replacement
-			if r.Refuse { // No route can make this change, so its paths are refused.
+			if replacement.Refuse {
 				r.RequestHeaders = nil
 				if key := im.Origin(l.place()) + strings.ToLower(wordAt(r.Path, 0)); !noted[key] {
 					noted[key] = true
 					im.NoteRefusedPaths(l.place(), rewriteOf(l), r.Route)
 				}
 			}
-			// Stripping the prefix of /app/* takes a route with the path /app, which also matches /app itself. That request belongs to
-			// later routes, so copies of them must come first.
-			widened := r.StripPath && r.Path != nil && original.Path != nil && !includes(original.Path, r.Path...)
-			if widened {
-				all = append(all, im.changePaths(routes[i+1:].forBareDirectory(r.Route))...)
+			// strip_path removes the route's own path, so a route for /app/* becomes one for /app, and now also matches the bare /app.
+			// HAProxy leaves that request to later rules, so copies of the later routes, limited to /app, go first.
+			gainedBarePath := r.StripPath && r.Path != nil && original.Path != nil && !includes(original.Path, r.Path...)
+			if gainedBarePath {
+				laterRoutes := routes[i+1:].forBareDirectory(replacement)
+				all = append(all, im.changePaths(laterRoutes)...)
 			}
 			all = append(all, r)
 		}
@@ -127,8 +128,8 @@ func (im *importer) changePaths(routes routeList) (all routeList) {
 	return all
 }
 
-// forBareDirectory narrows the routes to the path of stripRoute, such as /app. The result ends before the first refusal, because a
-// refusing route ignores a trailing slash, and so would also take /app/ from stripRoute.
+// forBareDirectory narrows the routes to the path of stripRoute, such as /app. It drops the first refusal and all after it, because
+// in mqedge a refusal of /app also refuses /app/, which stripRoute must serve. Those requests for /app then reach stripRoute.
 func (list routeList) forBareDirectory(stripRoute configs.Route) routeList {
 	bare, _ := list.narrowedTo(stripRoute)
 	if i := slices.IndexFunc(bare, func(r backendRoute) bool { return r.Refuse }); i >= 0 {

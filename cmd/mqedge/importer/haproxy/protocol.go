@@ -8,16 +8,16 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// protocolEvidence collects the ports, names and rules from which the protocol of a frontend is guessed. If l is nil, it reads the ports
-// and TLS from the frontend's bind lines.
-func (im *importer) protocolEvidence(f, b *section, l *configs.Listener) convert.Stream {
-	backends := []*section{b}
-	if hasFrontend := f.head != nil; hasFrontend && !f.http() {
+// protocolEvidence collects the ports, names and rules from which the protocol of the frontend f is guessed. In mode tcp all backends
+// count, and otherwise only mainBackend. If the listener l is nil, the ports and TLS come from f's bind lines.
+func (im *importer) protocolEvidence(f, mainBackend *section, l *configs.Listener) convert.Stream {
+	backends := []*section{mainBackend}
+	if hasFrontend := f.head != nil; hasFrontend && !f.http() { // evidenceWithoutFrontend passes an empty f.
 		backends = im.usableBackends(f)
 	}
 	st := ruleEvidence(f)
-	st.Said = im.protocol // From --protocol.
-	st.Names, st.HTTP = []string{f.name}, f.http() || b.http()
+	st.Said = im.protocolFlag
+	st.Names, st.HTTP = []string{f.name}, f.http() || mainBackend.http()
 	for _, b := range backends {
 		backend := im.backendEvidence(b)
 		st.Behind = append(st.Behind, backend.Behind...) // The servers' ports. Front has the listener's.
@@ -40,12 +40,10 @@ func (im *importer) protocolEvidence(f, b *section, l *configs.Listener) convert
 	return st
 }
 
-// evidenceWithoutFrontend is like protocolEvidence, but ignores the frontends that use b.
 func (im *importer) evidenceWithoutFrontend(b *section) convert.Stream {
 	return im.protocolEvidence(&section{}, b, nil)
 }
 
-// backendEvidence returns what a backend says about the protocol.
 func (im *importer) backendEvidence(b *section) convert.Stream {
 	if cached, ok := im.evidenceCache[b]; ok {
 		return cached
@@ -86,11 +84,11 @@ func ruleEvidence(s *section) convert.Stream {
 		MQTT: s.evaluates("mqtt_is_valid", "mqtt_field_value"),
 	}
 	for _, l := range s.lines {
-		st.OnlyMQTT = st.OnlyMQTT || st.MQTT && l.isRule() && l.decides() && s.dependsOn(l, "mqtt_is_valid", "mqtt_field_value")
-		for _, test := range l.tests() {
+		st.OnlyMQTT = st.OnlyMQTT || st.MQTT && l.isRule() && l.decides() && s.ruleEvaluates(l, "mqtt_is_valid", "mqtt_field_value")
+		for _, test := range l.tests() { // Such as ["hdr(upgrade)", "-i", "websocket"]: a fetch, then flags and patterns.
 			fetch, _, _ := strings.Cut(strings.TrimPrefix(strings.ToLower(test[0]), "req."), ",")
-			for i, pattern := range test[1:] {
-				switch previousWord := test[i]; {
+			for i := 1; i < len(test); i++ {
+				switch previousWord, pattern := test[i-1], test[i]; {
 				case previousWord == "-f": // The pattern is a file name.
 				case strings.HasPrefix(fetch, "hdr") && strings.HasSuffix(fetch, "(upgrade)"):
 					st.WebSocket = st.WebSocket || strings.EqualFold(pattern, "websocket")
@@ -108,8 +106,8 @@ func (l *line) decides() bool {
 	return l.begins("use_backend") || slices.Contains([]string{"accept", "reject", "silent-drop"}, l.arg(2))
 }
 
-// dependsOn reports whether a rule uses one of these fetches or converters, itself or in an ACL of the section.
-func (s *section) dependsOn(rule *line, names ...string) bool {
+// ruleEvaluates reports whether a rule uses one of these fetches or converters, itself or in an ACL of the section.
+func (s *section) ruleEvaluates(rule *line, names ...string) bool {
 	lines := []*line{rule}
 	_, condition := cutCondition(rule.words)
 	for _, word := range condition {
@@ -130,7 +128,7 @@ func (im *importer) possibleBrokers(f *section) []*section {
 // separatesMQTT reports whether a frontend has one backend for MQTT and another one for other clients.
 func (im *importer) separatesMQTT(f *section) bool {
 	return len(im.usableBackends(f)) > 1 &&
-		slices.ContainsFunc(f.ownLines("use_backend"), func(l *line) bool { return f.dependsOn(l, "mqtt_is_valid") })
+		slices.ContainsFunc(f.ownLines("use_backend"), func(l *line) bool { return f.ruleEvaluates(l, "mqtt_is_valid") })
 }
 
 // useAuto says how one listener serves both MQTT and MQTT over WebSocket. The import does not write these routes itself, because HAProxy's
@@ -150,14 +148,13 @@ func (im *importer) sharesWithWebSocket(f *section) bool {
 		return false
 	}
 	st := im.protocolEvidence(f, backends[0], nil)
-	if _, why := st.Protocol(); why == convert.TLSPassed { // mqedge cannot see the protocol inside the encrypted stream.
+	if _, reason := st.Protocol(); reason == convert.TLSPassed { // mqedge cannot see the protocol inside the encrypted stream.
 		return false
 	}
 	hasBothKinds := slices.ContainsFunc(backends, im.isPlainMQTTBackend) && slices.ContainsFunc(backends, im.isWebSocketBackend)
 	return hasBothKinds || st.Broker() && slices.ContainsFunc(f.ownLines("use_backend"), f.testsHTTP)
 }
 
-// isPlainMQTTBackend reports whether a backend is for MQTT without a WebSocket, regardless of its frontends.
 func (im *importer) isPlainMQTTBackend(b *section) bool {
 	protocol, _ := im.evidenceWithoutFrontend(b).Protocol()
 	return protocol == "mqtt"
@@ -166,15 +163,15 @@ func (im *importer) isPlainMQTTBackend(b *section) bool {
 // testsProtocol reports whether a rule asks which protocol a client speaks: with the predefined ACL HTTP, by ALPN, or by the first bytes.
 func (s *section) testsProtocol(rule *line) bool {
 	// A rule that reads the client id or the user name also fetches the payload, but it only chooses among MQTT clients.
-	testsFirstBytes := s.dependsOn(rule, "req.payload", "payload") && !s.dependsOn(rule, "mqtt_field_value")
-	return s.testsHTTP(rule) || testsFirstBytes || s.dependsOn(rule, "ssl_fc_alpn")
+	testsFirstBytes := s.ruleEvaluates(rule, "req.payload", "payload") && !s.ruleEvaluates(rule, "mqtt_field_value")
+	return s.testsHTTP(rule) || testsFirstBytes || s.ruleEvaluates(rule, "ssl_fc_alpn")
 }
 
 // testsHTTP reports whether a rule asks whether a client speaks HTTP, with the predefined ACL or with the fetch behind it.
 func (s *section) testsHTTP(rule *line) bool {
 	_, condition := cutCondition(rule.words)
 	usesPredefinedACL := slices.Contains(condition, "HTTP") || slices.Contains(condition, "!HTTP")
-	return usesPredefinedACL || s.dependsOn(rule, "req.proto_http", "req_proto_http")
+	return usesPredefinedACL || s.ruleEvaluates(rule, "req.proto_http", "req_proto_http")
 }
 
 func (im *importer) setProtocol(f, b *section, l *configs.Listener, traffic trafficKind, comments map[string]string) {
@@ -198,9 +195,9 @@ func (im *importer) setProtocol(f, b *section, l *configs.Listener, traffic traf
 		im.noteStricter(f.head, "mode http is imported as MQTT over WebSocket, so other HTTP requests are refused")
 		return
 	}
-	var why string
-	st := im.protocolEvidence(f, b, l)
-	l.Protocol, why = im.Protocol(st, l)
+	evidence := im.protocolEvidence(f, b, l)
+	guessed, reason := im.Draft.Protocol(evidence, l)
+	l.Protocol = guessed
 	switch {
 	case l.Protocol == "mqtt" && (im.separatesMQTT(f) || im.sharesWithWebSocket(f)):
 		im.noteStricter(f.head, "the rules send clients that do not speak MQTT to another backend, but protocol mqtt refuses them: "+
@@ -208,9 +205,9 @@ func (im *importer) setProtocol(f, b *section, l *configs.Listener, traffic traf
 	case im.sharesWithWebSocket(f): // The usual note would suggest mqtt or mqtt_ws, and each of these refuses the other kind of client.
 		im.note(f.head, "MQTT and WebSocket seem to share this port: to let mqedge tell them apart, %s", useAuto)
 	default:
-		im.NoteProtocol(f.head.place(), why, comments)
+		im.NoteProtocol(f.head.place(), reason, comments)
 	}
-	if why == convert.TLSPassed && im.protocol == "mqtt" {
+	if reason == convert.TLSPassed && im.protocolFlag == "mqtt" {
 		im.note(f.head, "this frontend passes TLS through, so it keeps protocol tcp: mqedge cannot read MQTT inside the encrypted stream")
 	}
 }

@@ -9,14 +9,16 @@ import (
 )
 
 // split returns the rules for the keys allow and deny, which test only addresses, and the rules for routes, which can also test a path, a
-// host or another text. A client must pass both lists, so an accept, which skips later rules, can be in both. Where the two lists together
-// admit more than the original, split adds a note.
+// host or another text. A client must pass both lists. Where they differ from the original, split adds a note.
+//
+// For example, take "allow if { path /a }" and then "deny if { src X }". The address list must admit X, which might request /a. So only
+// the routes can refuse X's other requests, and both rules go into both lists.
 func (r *ruleReader) split(list ruleList) (byAddress, byRoutes ruleList) {
 	im := r.importer
 	if !slices.ContainsFunc(list, r.needsRoutes) {
 		return list, nil
 	}
-	afterRouteAccept := false // An earlier rule accepts certain requests, so later rules see only part of an address's requests.
+	afterRouteAccept := false
 	lastReachable := slices.IndexFunc(list, rule.decidesForAll)
 	for i, each := range list {
 		switch {
@@ -53,7 +55,7 @@ func (r *ruleReader) split(list ruleList) (byAddress, byRoutes ruleList) {
 }
 
 // needsRoutes reports whether a rule becomes routes: a path rewrite, a redirect to https, or an access rule that tests more than addresses.
-// Its condition must be routable. Other redirects and auth rules do not become routes, which could only refuse their requests.
+// Its condition must be routable. Routes cannot authenticate or redirect elsewhere, so such rules stay in the address list.
 func (r *ruleReader) needsRoutes(each rule) bool {
 	if each.rewrites || r.isRoutableRedirect(each) {
 		return true
@@ -74,7 +76,6 @@ func (r rule) decidesForAll() bool {
 	return mayNotMatch.Empty()
 }
 
-// conditionText returns the condition of a rule as it is written.
 func (r rule) conditionText() string {
 	_, condition := cutCondition(r.line.words)
 	return strings.Join(condition[min(1, len(condition)):], " ")
@@ -128,7 +129,9 @@ func (c condition) routable(l *configs.Listener) bool {
 
 // possibleAddresses returns a condition for the addresses that can meet c with some request.
 func (c condition) possibleAddresses() condition {
-	return condition{terms: [][]literal{{{tests: []aclTest{{addresses: c.boundsByAddress().possibly}}}}}}
+	addressTest := aclTest{addresses: c.boundsByAddress().possibly}
+	soleTerm := []literal{{tests: []aclTest{addressTest}}}
+	return condition{terms: [][]literal{soleTerm}}
 }
 
 // applyRules puts access and rewrite rules in front of routes. It starts with the last rule, and wraps the routes so far in an if/else for
@@ -137,7 +140,8 @@ func (r *ruleReader) applyRules(routes routeList, lists ruleLists) routeList {
 	for _, list := range slices.Backward(lists) {
 		afterList := routes
 		for _, each := range slices.Backward(list) {
-			// Accepts and pure address rules get no source_file: they are also in allow and deny, which would not follow the file.
+			// mqedge rereads a source_file at run time. Accepts and pure address rules get none, because their copies in allow and deny
+			// would stay fixed.
 			if !each.accept && r.needsRoutes(each) {
 				each.condition = r.withSourceFiles(each.condition)
 			}

@@ -34,7 +34,6 @@ func (im *importer) usableBackends(f *section) []*section {
 	return slices.DeleteFunc(im.backendsOf(f), (*section).isDisabledOrEmpty)
 }
 
-// backendsOf returns all backends that a frontend can choose.
 func (im *importer) backendsOf(f *section) []*section {
 	var all []*section
 	add := func(b *section) {
@@ -66,7 +65,7 @@ func (im *importer) defaultBackend(f *section) *section {
 // and then those of the frontend in front, and finally creates an upstream for each backend.
 func (im *importer) importRoutes(f *section, rules *ruleReader, port int) {
 	l := rules.listener
-	rules.useSourceFiles = rules.allowsSourceFiles()
+	rules.emptyFilesAsSourceFile = rules.allowsSourceFiles()
 	choice := im.readBackendChoice(f, *rules)
 	routes := choice.routeList()
 	for _, r := range routes {
@@ -75,14 +74,14 @@ func (im *importer) importRoutes(f *section, rules *ruleReader, port int) {
 	if l.Protocol == "auto" {
 		routes = im.withProtocols(routes)
 	}
-	if rules.backendRulesInRoutes {
+	if rules.hasSeveralOrRewritingBackends {
 		routes = rules.withBackendRules(f, routes)
 	}
 	routes = im.changePaths(rules.applyRules(routes, rules.routeRules))
 	last := routes[len(routes)-1]
 	endsWithPlainRefusal := last.Refuse && !last.redirects && last.rewrites == nil
-	refusalIsImplied := choice.catchAll == nil && !choice.requiresValue() || l.Protocol == "auto"
-	if endsWithPlainRefusal && refusalIsImplied && len(routes) > 1 {
+	isDefaultRefusal := choice.catchAll == nil && !choice.endsWithWildcardRoute() || l.Protocol == "auto" // withProtocols appends one.
+	if endsWithPlainRefusal && isDefaultRefusal && len(routes) > 1 {
 		routes = routes[:len(routes)-1] // Clients without a route are refused anyway.
 	}
 	for _, r := range routes {
@@ -140,7 +139,6 @@ func simplifyCatchAll(l *configs.Listener) {
 	}
 }
 
-// routeList returns the routes in their final order.
 func (choice backendChoice) routeList() routeList {
 	d := slices.Clone(choice.reversedRoutes)
 	slices.Reverse(d)
@@ -173,7 +171,8 @@ func (im *importer) withProtocols(routes routeList) routeList {
 		case isSite(r) && !impliesHTTP:
 			r.Protocol = "http"
 		case isBroker && r.Protocol == "":
-			// HAProxy also sends the route's other requests to the broker. Refuse them, or a later site would get them.
+			// HAProxy also sends the route's non-WebSocket requests to the broker. Refuse them right after the broker's route, or a later
+			// site would get them. noWebSocket only lets later brokers move ahead of the refusal.
 			if slices.ContainsFunc(routes[i:], isSite) {
 				refusal = routeList{{Route: r.Route, noWebSocket: true}}
 				refusal[0].Refuse = true
@@ -201,7 +200,7 @@ func (im *importer) brokersFirst(routes []backendRoute) []backendRoute {
 
 // readBackendChoice reads the use_backend rules backwards, because the routes for a negated condition are built from the later rules.
 func (im *importer) readBackendChoice(f *section, r ruleReader) backendChoice {
-	r.section, r.hostChanged = f, r.hostChangedInFrontend
+	r = r.forUseBackendLines(f)
 	var fallback backendChoice
 	if b := im.defaultBackend(f); r.canUse(b) {
 		fallback.catchAll = b
@@ -223,7 +222,8 @@ func (im *importer) readBackendChoice(f *section, r ruleReader) backendChoice {
 // useBackend puts one use_backend rule in front of the later rules. If routes cannot express the rule, it adds a note and returns later.
 func (r *ruleReader) useBackend(l *line, backend *section, later backendChoice) backendChoice {
 	im, c := r.importer, r.parseCondition(l, l.from(2))
-	// A route for an empty file would bring in the backend's rules. They might fail the import, although no client reaches them yet.
+	// "if { src -f FILE }" with an empty file gets a route with source_file, unless the backend has rules. An untranslatable one would
+	// drop the whole listener, although no client reaches that backend yet.
 	if !backend.hasRules() {
 		c = r.withSourceFiles(c)
 	}
@@ -285,7 +285,7 @@ func (im *importer) clientsOf(
 	switch {
 	case !testsWebSocket:
 		return clients, false, obstacle
-	case clients.except:
+	case clients.except: // The set is negated, and cannot also require a protocol.
 		return clients, false, "several conditions"
 	}
 	for i := range clients.routes {
@@ -336,9 +336,9 @@ func (im *importer) noteNarrower(l *line, c condition, backend *section, later b
 	}
 }
 
-// requiresValue reports whether the last route has a condition such as sni: "*". Refusing clients without a value is then intended, and an
-// explicit refusal avoids a warning about them.
-func (choice backendChoice) requiresValue() bool {
+// endsWithWildcardRoute reports whether the last route has a condition such as sni: "*". Refusing clients without a value is then
+// intended, and an explicit refusal avoids a warning about them.
+func (choice backendChoice) endsWithWildcardRoute() bool {
 	if len(choice.reversedRoutes) == 0 {
 		return false
 	}
@@ -370,7 +370,7 @@ func (choice backendChoice) describe() string {
 
 // prepend puts a rule in front that sends the clients c to b.
 func (choice backendChoice) prepend(c clientSet, b *section) (result backendChoice, obstacle string) {
-	if !c.except {
+	if isNegated := c.except; !isNegated {
 		if slices.ContainsFunc(c.routes, convert.Unconditional) {
 			return backendChoice{catchAll: b}, ""
 		}

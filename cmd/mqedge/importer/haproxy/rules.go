@@ -23,8 +23,8 @@ type ruleList []rule
 // ruleLists are several lists, all of which must accept a client.
 type ruleLists []ruleList
 
-// served returns the client addresses that the list accepts, under assumptions about everything but the address. It goes backwards, so that
-// earlier rules override later ones.
+// served returns the client addresses that the list definitely accepts, and those that it possibly accepts. assume supplies the results of
+// other tests, such as of the path. It goes backwards, so that earlier rules override later ones.
 func (list ruleList) served(assume assumptions) addressBounds {
 	served := exactly(convert.Everyone())
 	for _, r := range slices.Backward(list) {
@@ -45,8 +45,8 @@ func (all ruleLists) served(assume assumptions) addressBounds {
 	return served
 }
 
-// servedByAddress is like served, but lets each test that is not about addresses have any result.
-func (all ruleLists) servedByAddress() addressBounds {
+// servedOverAllRequests is like served, but lets each test that is not about addresses have any result.
+func (all ruleLists) servedOverAllRequests() addressBounds {
 	s := assumptions{undecided: map[string]bool{}}
 	for _, r := range slices.Concat(all...) {
 		for _, text := range r.nonAddressExprs() {
@@ -58,34 +58,41 @@ func (all ruleLists) servedByAddress() addressBounds {
 
 // ruleReader parses the rules for a listener.
 type ruleReader struct {
+	// Inputs.
 	importer *importer
 	listener *configs.Listener
 	frontend *section
 	binds    []bind   // The listener's bind lines.
 	section  *section // The section whose ACLs apply.
 	traffic  trafficKind
-	// backendRulesInRoutes is set if there are several backends, or if a backend rewrites paths. A backend's rules then cannot be merged
-	// with the frontend's.
-	backendRulesInRoutes bool
-	sharedWithGRPC       bool // The frontend has both gRPC and other requests, and this reader is for one of them.
+	// If hasSeveralOrRewritingBackends is set, a backend's rules cannot be merged with the frontend's, and become routes.
+	hasSeveralOrRewritingBackends bool
+	sharedWithGRPC                bool // The frontend has both gRPC and other requests, and this reader is for one of them.
 
+	// State that builds up while importAccess reads all rules, twice.
 	proxySenders           convert.Addresses            // The peers that must send a PROXY header.
 	tracked                map[string]convert.Addresses // For each counter, such as sc0, the clients that "track-sc0 src" counts.
 	nonAddressCounters     map[string]bool              // The counters that track something other than src.
 	secondPass             bool                         // All rules were read once, so tracked is complete.
-	afterUnsupportedSetSrc bool                         // A set-src rule that mqedge cannot follow has replaced src.
+	afterUnsupportedSetSrc bool                         // A skipped set-src rule has replaced src, so later src tests cannot be evaluated.
 	connectionRules        ruleLists                    // The "tcp-request connection" rules.
 	sessionAndContentRules ruleLists                    // These run before an HTTP header can replace src.
 	admitted               convert.Addresses            // The clients that the listener's address lists admit.
-	forwarders             convert.Addresses            // The peers whose X-Forwarded-For or Forwarded header a set-src rule trusts.
+	setSrcPeers            convert.Addresses            // The peers whose X-Forwarded-For or Forwarded header a set-src rule trusts.
+	hostChanged            bool                         // A rule has set the Host header. Routes still see the original.
+	hostChangedInFrontend  bool                         // The value of hostChanged after the frontend's rules.
 
-	routeRules     ruleLists         // The rules that become routes. See [ruleReader.split].
-	blocklists     []string          // Files of addresses that routes refuse, because a listener has only one deny_file.
-	useSourceFiles bool              // Routes may name empty files of addresses in source_file.
-	headers        map[string]string // The request headers that the rules set or remove.
-	hostChanged    bool              // Later rules see another Host header than routes do.
+	// Results.
+	routeRules             ruleLists         // The rules that become routes. See [ruleReader.split].
+	blocklists             []string          // Files of addresses that routes refuse, because a listener has only one deny_file.
+	emptyFilesAsSourceFile bool              // An empty "src -f" file, probably filled later, becomes source_file instead of a copy.
+	headers                map[string]string // The request headers that the rules set or remove.
+}
 
-	hostChangedInFrontend bool // The value of hostChanged after the frontend's rules.
+func (r *ruleReader) forUseBackendLines(f *section) ruleReader {
+	reader := *r
+	reader.section, reader.hostChanged = f, r.hostChangedInFrontend
+	return reader
 }
 
 func (im *importer) newRuleReader(f *section, binds []bind, l *configs.Listener, traffic trafficKind) *ruleReader {
@@ -93,7 +100,7 @@ func (im *importer) newRuleReader(f *section, binds []bind, l *configs.Listener,
 	backendRewrites := slices.ContainsFunc(backends, func(b *section) bool { return b != f && slices.ContainsFunc(b.lines, changesRequests) })
 	return &ruleReader{
 		importer: im, listener: l, frontend: f, binds: binds, tracked: map[string]convert.Addresses{}, nonAddressCounters: map[string]bool{},
-		traffic: traffic, backendRulesInRoutes: len(backends) > 1 || backendRewrites, headers: map[string]string{},
+		traffic: traffic, hasSeveralOrRewritingBackends: len(backends) > 1 || backendRewrites, headers: map[string]string{},
 		sharedWithGRPC: im.sharesWithGRPC(f),
 	}
 }
@@ -142,11 +149,11 @@ func (r *ruleReader) parseRules(s *section, words ...string) ruleList {
 // parseSideEffect parses a rule that neither accepts nor refuses. It applies to clients for whom no earlier rule has decided.
 // [importer.classify] has the notes for other actions.
 func (r *ruleReader) parseSideEffect(earlier ruleList, l *line, action string, args, condition []string) {
-	var ordinaryClient assumptions
+	assume := ordinaryClient() // Tests of anything but the address get their most common result.
 	reached := convert.Everyone()
 	for _, b := range earlier {
 		if !b.rewrites {
-			reached = reached.Without(b.condition.trueFor(ordinaryClient).definitely)
+			reached = reached.Without(b.condition.trueFor(assume).definitely)
 		}
 	}
 	counter, tracks := strings.CutPrefix(action, "track-")
@@ -154,13 +161,13 @@ func (r *ruleReader) parseSideEffect(earlier ruleList, l *line, action string, a
 	case tracks && wordAt(args, 0) == "src":
 		trackRule := rule{line: l, condition: r.parseCondition(l, condition)}
 		r.importer.noteCopiedAddresses(trackRule, "the limits of the listener")
-		r.tracked[counter] = r.tracked[counter].Or(reached.And(trackRule.condition.trueFor(ordinaryClient).definitely))
+		r.tracked[counter] = r.tracked[counter].Or(reached.And(trackRule.condition.trueFor(assume).definitely))
 	case tracks:
 		r.nonAddressCounters[counter] = true
 	case action == "expect-proxy":
 		expectProxyRule := rule{line: l, condition: r.parseCondition(l, condition)}
 		r.importer.noteCopiedAddresses(expectProxyRule, "proxy_protocol.trust")
-		r.proxySenders = r.proxySenders.Or(reached.And(expectProxyRule.condition.trueFor(ordinaryClient).definitely))
+		r.proxySenders = r.proxySenders.Or(reached.And(expectProxyRule.condition.trueFor(assume).definitely))
 		if about := expectProxyRule.nonAddressExprs(); about != nil {
 			r.importer.noteLooser(l, "which peers send a PROXY header depends on %s, which mqedge cannot check: "+
 				"list these peers in proxy_protocol.trust", convert.Quote(strings.Join(about, ", ")))

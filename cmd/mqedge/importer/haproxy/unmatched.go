@@ -8,6 +8,8 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
+// In HAProxy, a sample such as "path,lower" is a fetch, which reads a value, followed by optional converters, which change it.
+
 // unmatched is a value of an ACL or an entry of a map that never matches the clients for whom it was written.
 type unmatched struct{ value, why string }
 
@@ -81,13 +83,13 @@ func (r *ruleReader) whyEmpty(bind *line, fetch string) (why string) {
 }
 
 // sampleIsAlwaysEmpty reports whether a sample, such as ssl_fc_sni without TLS, is empty for all clients of the listener. It adds a note
-// only if the sample is also empty for the frontend's other listeners. hasValues says whether the test lists values.
-func (r *ruleReader) sampleIsAlwaysEmpty(l *line, sample string, hasValues bool) bool {
+// only if the sample is also empty for the frontend's other listeners.
+func (r *ruleReader) sampleIsAlwaysEmpty(l *line, sample string, comparesWithValues bool) bool {
 	fetch := sample[:strings.IndexAny(sample+",", ",(")]
 	boolean := slices.Contains([]string{"ssl_fc_has_sni", "ssl_fc_has_crt", "ssl_c_used"}, fetch)
 	hasConverter := fetch != sample
-	// A boolean may be 0 instead of empty, as ssl_c_used is for TLS without certificates. A value or a map's key can match 0.
-	canMatchZero := boolean && (hasValues || hasConverter)
+	// A boolean may be 0 instead of empty, as ssl_c_used is for TLS without certificates. A test may match that 0.
+	canMatchZero := boolean && (comparesWithValues || hasConverter)
 	if r.binds == nil || canMatchZero {
 		return false
 	}
@@ -102,18 +104,17 @@ func (r *ruleReader) sampleIsAlwaysEmpty(l *line, sample string, hasValues bool)
 	return true
 }
 
-// expectsProxy reports whether a rule of the section or its defaults reads a PROXY header.
 func (s *section) expectsProxy() bool {
 	expects := func(l *line) bool { return l.arg(2) == "expect-proxy" }
 	return slices.ContainsFunc(s.ownLines("tcp-request"), expects) || s.defaults != nil && s.defaults.expectsProxy()
 }
 
 // misreadAfterSpace reports whether a space within a sample, as in "path, lower -m beg /a", changes the meaning of a test. HAProxy 2.6
-// then takes the flags for values, and after the fetch path it also skips the converter. Other versions may differ, so the import does not
-// copy that behaviour. key is the route condition for the sample, or "".
+// then mistakes the flags for values, and for "path" it also skips the converter. Other versions may differ, so the import translates the
+// intended test, and adds a note. key is the route condition for the sample, or "".
 func misreadAfterSpace(written []string, key string) bool {
 	words := joinSample(written)
-	if key == "" || len(words) == len(written) {
+	if hasSpaceInSample := len(words) != len(written); key == "" || !hasSpaceInSample {
 		return false
 	}
 	c := comparison{key: key, method: "str"}

@@ -12,7 +12,7 @@ import (
 // comparison is how HAProxy compares a text that clients send, such as a server name or a path, with an ACL's values or a map's keys.
 type comparison struct {
 	key         string // The route key for this text, such as sni, or "" if routes cannot test it.
-	method      string // The argument of -m.
+	method      string // The argument of -m, such as str (whole text), reg (regular expression), beg or found.
 	converter   string // This is lower, upper or "".
 	ignoresCase bool   // The test has -i.
 	withPort    bool   // The text is a Host header that may include a port.
@@ -36,11 +36,13 @@ func (c comparison) neverMatches(value string) (why string) {
 		return "spaces and comments after a name count as part of it"
 	case strings.HasPrefix(value, byteOrderMark):
 		return "a byte order mark counts as part of the name"
-	case c.method == "str" && (strings.Contains(value, "/") || !c.withPort && strings.Count(value, ":") == 1):
+	case c.method == "str" && (strings.Contains(value, "/") || !c.withPort && includesPort(value)):
 		return "it is compared with a host name alone"
 	}
 	return ""
 }
+
+func includesPort(host string) bool { return strings.Count(host, ":") == 1 } // IPv6 addresses have more colons.
 
 // ruledOutByConverter reports whether a value has letters that the converter never outputs. HAProxy converts only ASCII.
 func (c comparison) ruledOutByConverter(value string) bool {
@@ -58,7 +60,6 @@ func (c comparison) oddSpelling(value string) bool {
 	return hasCapitals || c.method == "str" && strings.HasSuffix(value, ".")
 }
 
-// testOf returns the test for a list of values.
 func (c comparison) testOf(values []string) textTest {
 	t, listed := textTest{key: c.key}, map[string]bool{}
 	if c.comparesHostNames() {
@@ -66,6 +67,7 @@ func (c comparison) testOf(values []string) textTest {
 			listed[value] = true
 		}
 	}
+	listsUsualSpelling := func(host string) bool { return listed[route.HostName(host)] } // Lower case, without a final dot.
 	for _, value := range values {
 		if host, _, hasPort := strings.Cut(value, ":"); c.key == "host" && hasPort && listed[host] {
 			continue // mqedge compares hosts without their port.
@@ -79,7 +81,7 @@ func (c comparison) testOf(values []string) textTest {
 			t.inexpressible = append(t.inexpressible, value)
 			continue
 		}
-		if c.oddSpelling(value) && !listed[route.HostName(value)] {
+		if c.oddSpelling(value) && !listsUsualSpelling(value) {
 			t.oddlySpelledHost = value
 		}
 		t.patterns, t.matchesMore = append(t.patterns, patterns...), t.matchesMore || !exact
@@ -116,16 +118,18 @@ func (c comparison) patterns(value string) (patterns []string, exact bool) {
 func (c comparison) expressionPatterns(expression string) (patterns []string, exact bool) {
 	// Routes ignore the case of host names, so their expressions count as case-insensitive, and need only lower-case patterns.
 	lowerCaseOnly := c.comparesHostNames()
+	isUnconvertedHostName := c.comparesHostNames() && c.converter == ""
+	isLowercasedHostName := c.comparesHostNames() && c.converter == "lower"
 	switch {
-	case c.ignoresCase, c.comparesHostNames() && c.converter == "":
+	case c.ignoresCase, isUnconvertedHostName:
 		return convert.Patterns("(?i)"+expression, lowerCaseOnly)
 	case c.converter == "":
 		return convert.Patterns(expression, lowerCaseOnly)
-	case c.comparesHostNames() && c.converter == "lower": // Here, HAProxy never matches a pattern with capitals.
+	case isLowercasedHostName: // HAProxy never matches a pattern with capitals.
 		patterns, exact = convert.Patterns(expression, lowerCaseOnly)
 		return slices.DeleteFunc(patterns, c.ruledOutByConverter), exact
 	}
-	return nil, false
+	return nil, false // Routes cannot convert the text's case before they match it.
 }
 
 // literalPatterns returns the patterns for one spelling of a value.

@@ -9,6 +9,9 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
+// Behind an HTTP load balancer, the TCP peer is the balancer, and X-Forwarded-For names the client. HAProxy's rules test the peer's address
+// until a set-src rule replaces it. For a peer in websocket.trust_forwarded, all of mqedge's rules test the forwarded address.
+
 const (
 	trustsAllNote = "trusts the forwarded address from every peer, so anybody could claim any address: "
 	// onlyBalancersNote is for rules that refuse most peers, but accept the load balancers. mqedge's allow tests the forwarded address,
@@ -34,19 +37,19 @@ func (im *importer) importBalancerOptions(d listenerDraft, b *section, r *ruleRe
 	} else if uri := f.last("monitor-uri"); uri != nil && !r.sharedWithGRPC {
 		im.noteStricter(uri, "skipped, because a listener with protocol grpc has no health check path: check /readyz at admin.bind")
 	}
-	trusted, served := r.forwarders, allowedBy(l)
+	trusted, allowedByInlineLists := r.setSrcPeers, allowedBy(l) // Unlike r.admitted, allowedBy ignores allow_file and deny_file.
 	for _, s := range []*section{f, b} {
 		line := s.last("option", "forwardfor")
 		if line == nil || !s.hasOption("forwardfor") {
 			continue
 		}
-		switch except := im.exceptedPeers(line).And(r.admitted); {
+		switch except := im.parseForwardForExcept(line).And(r.admitted); {
 		case except.Empty():
-		case refusesMost(served):
+		case refusesMost(allowedByInlineLists):
 			im.noteStricter(line, onlyBalancersNote, except)
 		default:
 			trusted = trusted.Or(except)
-			*d.exceptedPeers = d.exceptedPeers.Or(except.Without(r.forwarders))
+			*d.exceptedPeers = d.exceptedPeers.Or(except.Without(r.setSrcPeers))
 		}
 	}
 	l.WebSocket.TrustForwarded = trusted.Prefixes()
@@ -90,8 +93,8 @@ func readsRequests(l *configs.Listener) bool {
 	return l.Protocol == "mqtt_ws" || l.Protocol == "http" || l.Protocol == "auto"
 }
 
-// exceptedPeers returns the peers whose X-Forwarded-For HAProxy leaves as it is. For others it writes the field itself, as mqedge does.
-func (im *importer) exceptedPeers(l *line) (peers convert.Addresses) {
+// parseForwardForExcept returns the peers whose X-Forwarded-For HAProxy keeps. For others it writes the field, as mqedge does.
+func (im *importer) parseForwardForExcept(l *line) (peers convert.Addresses) {
 	for i, word := range l.words {
 		switch value := l.arg(i + 1); word {
 		case "except":
@@ -108,7 +111,6 @@ func (im *importer) exceptedPeers(l *line) (peers convert.Addresses) {
 	return peers
 }
 
-// healthPath imports monitor-uri.
 func (im *importer) healthPath(f *section, l *configs.Listener) {
 	uri := f.last("monitor-uri")
 	if uri == nil {
@@ -166,26 +168,27 @@ func (r *ruleReader) importSetSrc(earlierHTTPRules ruleList, l *line, args, cond
 	if !readsHeaders(r.listener) || !strings.Contains(strings.ToLower(strings.Join(args, " ")), "forwarded") {
 		return false
 	}
-	if r.backendRulesInRoutes && r.section.kind == "backend" { // trust_forwarded would be for all routes
+	if r.hasSeveralOrRewritingBackends && r.section.kind == "backend" { // trust_forwarded would affect all routes.
 		return false
 	}
 	setSrc := rule{line: l, condition: r.parseCondition(l, conditionWords)}
-	var ordinaryClient assumptions // Tests of anything but the address get their usual result.
-	trusted := setSrc.condition.trueFor(ordinaryClient).definitely
-	accepted := append(slices.Clone(r.connectionRules), earlierHTTPRules).served(ordinaryClient).definitely
+	assume := ordinaryClient() // Tests of anything but the address get their most common result.
+	trusted := setSrc.condition.trueFor(assume).definitely
+	acceptedPeers := append(slices.Clone(r.connectionRules), earlierHTTPRules).served(assume).definitely
 	switch {
 	case trusted.Most(): // The rule trusts at least half of all IPv4 or IPv6 addresses.
 		r.afterUnsupportedSetSrc = true
 		r.importer.noteStricter(l, trustsAllNote+"limit this rule to your load balancers with if { src … }, and import again")
-	case refusesMost(accepted):
+	case refusesMost(acceptedPeers): // Without set-src, every client of an accepted balancer is served.
 		r.afterUnsupportedSetSrc = true
 		r.importer.noteLooser(l, onlyBalancersNote, trusted)
 	default:
 		r.importer.noteCopiedAddresses(setSrc, "websocket.trust_forwarded")
-		// mqedge tests only the forwarded address of a trusted peer. So do not trust a peer that the rules before set-src refuse outright.
-		mayPassSessionAndContentRules := r.sessionAndContentRules.servedByAddress().possibly
-		r.forwarders = r.forwarders.Or(trusted.And(accepted).And(mayPassSessionAndContentRules))
-		if r.routesRestrict(r.forwarders.And(trusted), append(slices.Clone(r.sessionAndContentRules), earlierHTTPRules)) {
+		// Do not trust a peer that earlier rules refuse whatever it sends, because mqedge would no longer test its address.
+		alwaysRefused := r.sessionAndContentRules.servedOverAllRequests().possibly.Not()
+		r.setSrcPeers = r.setSrcPeers.Or(trusted.And(acceptedPeers).Without(alwaysRefused))
+		rulesBeforeSetSrc := append(slices.Clone(r.sessionAndContentRules), earlierHTTPRules)
+		if r.routesRestrict(r.setSrcPeers.And(trusted), rulesBeforeSetSrc) {
 			r.importer.noteLooser(l, "earlier rules refuse some requests from %s by the peer's own address, but mqedge would test the "+
 				"forwarded one: if you want that, test src only in http-request rules after this one, and import again", trusted)
 		}
@@ -193,10 +196,16 @@ func (r *ruleReader) importSetSrc(earlierHTTPRules ruleList, l *line, args, cond
 	return true
 }
 
-// routesRestrict reports whether rules that become routes by source refuse some requests of the peers.
+// routesRestrict reports whether the rules may refuse some requests of the peers, and one of them becomes a route that tests the address,
+// as "deny if { src 10.0.0.1 } { path /admin }" does.
 func (r *ruleReader) routesRestrict(peers convert.Addresses, lists ruleLists) bool {
-	bySource := func(each rule) bool { // split also copies accepts into the routes.
-		return (each.accept || r.needsRoutes(each)) && slices.ContainsFunc(each.condition.tests(), aclTest.dependsOnAddress)
+	becomesSourceRoute := func(each rule) bool {
+		mayBecomeRoute := each.accept || r.needsRoutes(each) // An accept exempts clients from later refusing routes.
+		return mayBecomeRoute && slices.ContainsFunc(each.condition.tests(), aclTest.dependsOnAddress)
 	}
-	return slices.ContainsFunc(slices.Concat(lists...), bySource) && !peers.Without(lists.servedByAddress().definitely).Empty()
+	if !slices.ContainsFunc(slices.Concat(lists...), becomesSourceRoute) {
+		return false
+	}
+	alwaysServed := lists.servedOverAllRequests().definitely
+	return !peers.Without(alwaysServed).Empty()
 }
