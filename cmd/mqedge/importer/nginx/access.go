@@ -18,7 +18,7 @@ import (
 func (im *importer) importAccess(block *directive, firstListen listen, l *configs.Listener, comments map[string]string) (why string) {
 	allowedByRules := im.allowedClients(block)
 	if !firstListen.proxyProtocol {
-		im.peerIPListeners++
+		im.peerIPListeners++ // For translating access_log's $remote_addr.
 		l.Allow, l.Deny = allowedByRules.Lists()
 		im.importConnLimits(block, firstListen, l, false)
 		return ""
@@ -29,7 +29,11 @@ func (im *importer) importAccess(block *directive, firstListen listen, l *config
 		balancers = convert.Everyone()
 	}
 	// The rules apply to the peer, unless nginx replaces the peer's address by the client's address from the PROXY header.
-	a := convert.Access{Peers: allowedByRules, Senders: balancers, Clients: convert.Everyone()}
+	a := convert.Access{
+		Peers:   allowedByRules,     // Who may connect.
+		Senders: balancers,          // Whose header is trusted.
+		Clients: convert.Everyone(), // Whom a header may name.
+	}
 	rulesSeeClient := hasRealIPFrom && im.usesProxyHeaderAddress(block)
 	if !rulesSeeClient {
 		im.peerIPListeners++
@@ -37,7 +41,8 @@ func (im *importer) importAccess(block *directive, firstListen listen, l *config
 		im.realIPListeners++
 		a.Peers, a.Clients = convert.Everyone(), allowedByRules
 	}
-	trust, served, newlyRefused, ok := a.Listener() // Converts nginx's rules into a listener's lists.
+	// mqedge serves the addresses that are in both Peers and Clients. ok is false if that refuses too many of nginx's clients.
+	trustedPeers, served, newlyRefused, ok := a.Listener()
 	switch {
 	case !ok:
 		return fmt.Sprintf("nginx accepts connections only from %s, whichever client the PROXY header names, but mqedge would also serve "+
@@ -50,15 +55,15 @@ func (im *importer) importAccess(block *directive, firstListen listen, l *config
 	}
 	l.Allow, l.Deny = served.Lists()
 	im.importConnLimits(block, firstListen, l, !rulesSeeClient)
-	if trust.Empty() {
+	if trustedPeers.Empty() { // No load balancer may connect.
 		return ""
 	}
 	p := configs.DefaultProxyProtocol()
-	p.Trust = trust.Prefixes()
+	p.Trust = trustedPeers.Prefixes()
 	if !hasRealIPFrom {
 		comments[".proxy_protocol.trust"] = "dangerous: list only your load balancers"
 		report := im.note
-		trustsMostAddresses := trust.Most()
+		trustsMostAddresses := trustedPeers.Most()
 		if trustsMostAddresses && im.reliesOnAddress(block, l) {
 			report = im.noteLooser
 		}
@@ -112,7 +117,8 @@ func (im *importer) trustedBalancers(block *directive) convert.Addresses {
 
 // allowedClients returns the addresses that pass a block's allow and deny rules, and its "if" blocks that test the address.
 func (im *importer) allowedClients(block *directive) convert.Addresses {
-	// nginx sees an IPv4 client as 10.0.0.1 or as ::ffff:10.0.0.1, and its rules can treat these forms differently.
+	// nginx's rules can treat 10.0.0.1 and ::ffff:10.0.0.1 differently. A socket with ipv6only=off reports the second form, while another
+	// socket or a load balancer can report the first.
 	const bothForms = plainIPv4 | mappedIPv4
 	if forms := im.ipv4FormsIn(block); forms != bothForms {
 		return im.allowedClientsOfForm(block, forms)
@@ -145,7 +151,7 @@ func (im *importer) allowedClientsOfForm(block *directive, form ipv4Form) conver
 	return served.Without(im.guardFromIfs(block, form).refused)
 }
 
-// ruleList returns the effective rules in their order: those of a server replace those of the blocks around it.
+// ruleList returns the allow and deny rules of the nearest block that has any.
 func (im *importer) ruleList(block *directive) []*directive {
 	for at := block; at != nil && at.parent != nil; at = at.parent {
 		if list := slices.Concat(at.named("allow"), at.named("deny")); list != nil {
@@ -165,8 +171,8 @@ func (im *importer) importConnLimits(block *directive, from listen, l *configs.L
 			continue // The audit reports it.
 		}
 		n, ok := convert.Count(d.args[1])
-		key, unlimited := im.resolveZoneKey(im.zoneKey(block, d.args[0]))
-		key, whyEmpty := im.varsAt(block, from).stripEmptyVariables(key)
+		key, exemptByGeo := im.resolveZoneKey(im.zoneKey(block, d.args[0]))
+		key, whyEmpty := im.varsAt(block, from).stripEmptyVariables(key) // For example, $ssl_server_name is empty without TLS.
 		switch {
 		case im.flagOn(block, "limit_conn_dry_run", false):
 			im.Detail(d.place(), "skipped, because limit_conn_dry_run is on")
@@ -191,7 +197,7 @@ func (im *importer) importConnLimits(block *directive, from listen, l *configs.L
 			}
 			imported = append(imported, zoneLimit{from: d, key: "max_connections_per_ip"})
 			if l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP {
-				l.MaxConnectionsPerIP, l.Unlimited = n, unlimited.Prefixes()
+				l.MaxConnectionsPerIP, l.Unlimited = n, exemptByGeo.Prefixes()
 			}
 		}
 	}

@@ -9,15 +9,15 @@ import (
 )
 
 // recordOriginals records each server of a block, imported or not, with [convert.Draft.Account]. These records produce the table that shows
-// what has become of each nginx port, and fail the import if a server that leads to a broker is lost.
+// what has become of each nginx port, and fail the import if a server is lost that leads to a broker or to EMQX's gRPC hook servers.
 // Call it after importing the block, and before the next block replaces im.upstreamBlocks.
 func (im *importer) recordOriginals(block *directive) {
-	var outer []*directive // The directives that all servers inherit.
+	var outer []*directive // The outer directives whose notes concern these servers.
 	for at := block; at != nil; at = at.parent {
 		for _, d := range im.inheritable(at) {
 			isUnreadInclude := d.readFailure != ""
-			hasOtherServers := d.name == "mail" || isUnreadInclude && d.isTopLevel()
-			if !hasOtherServers {
+			concernsOtherServers := d.name == "mail" || isUnreadInclude && d.isTopLevel()
+			if !concernsOtherServers {
 				outer = append(outer, d)
 			}
 		}
@@ -51,8 +51,9 @@ func (im *importer) recordOriginals(block *directive) {
 // overridesLostFeature reports whether a server has its own value for an outer directive that mqedge may lack, such as limit_rate. The note
 // about the outer directive then does not concern this server's ports.
 func (d *directive) overridesLostFeature(outer *directive) bool {
-	r, _ := outer.effectRow()
-	mayBeLost := r.effect == featureLost || outer.name == "proxy_bind" || outer.name == "grpc_bind"
+	r, _ := outer.effectRow() // From the table in directives.go.
+	someValuesAreLost := outer.name == "proxy_bind" || outer.name == "grpc_bind"
+	mayBeLost := r.effect == featureLost || someValuesAreLost
 	return mayBeLost && has(d, outer.name)
 }
 
@@ -109,6 +110,8 @@ func (im *importer) referencedBlocks(from *directive) (found []*directive) {
 
 // destinationEvidence returns the names and ports that the proxy_pass of a block may lead to, as evidence of its protocol. It also reads
 // destinations that cannot be imported, such as a variable, and adds no notes.
+//
+// [convert.Stream] also serves HTTP. Front has the listening ports, Behind the endpoints' ports, and Broker is a guess.
 func (im *importer) destinationEvidence(block *directive) (evidence convert.Stream) {
 	var texts []string
 	for _, pass := range block.named("proxy_pass") {
@@ -166,7 +169,7 @@ func (im *importer) streamMayReachBroker(server *directive, sockets []convert.So
 	return has(server, "proxy_pass") && st.Broker()
 }
 
-// evidenceOf returns what a location says about the protocol of its requests.
+// evidenceOf returns a location's hints about its protocol.
 func (im *importer) evidenceOf(location *directive) convert.Stream {
 	st := im.destinationEvidence(location)
 	st.HTTP, st.WebSocket = true, passesUpgrades(location)

@@ -127,7 +127,7 @@ func (a audit) check(d *directive) {
 }
 
 // noteByTable adds the note that the table prescribes for a directive, and reports whether the directive's syntax is valid.
-// See [effect] for the kinds of row.
+// See [effect] for the kinds of row. A harmless row loses no clients, and an automatic one also leaves the operator nothing to set.
 func (a audit) noteByTable(d *directive) (valid bool) {
 	isEntry := d.parent.isVariableBlock()
 	problem := d.syntaxError
@@ -139,14 +139,15 @@ func (a audit) noteByTable(d *directive) (valid bool) {
 		return false
 	}
 	r, known := d.effectRow()
+	isUnreadableInclude := d.readFailure != ""
 	// The first matching case wins, so the order matters. Each empty case keeps a directive from getting the note of a later case.
 	switch {
 	// Includes come first, because their row has no note, and one in a map would pass for an entry. An unreadable include is a risk, so its
 	// two exceptions precede that case. A readable include is only still in the tree if its pattern matches no file.
-	case d.readFailure != "" && d.includesStockFile():
+	case isUnreadableInclude && d.includesStockFile(): // A well-known file, such as mime.types.
 		a.noteMissing(d)
-	case d.readFailure != "" && d.isTopLevel(): // nginx allows no access rules there. noteUnread reports that servers may be missing.
-	case d.readFailure != "":
+	case isUnreadableInclude && d.isTopLevel(): // nginx allows no access rules there. noteUnread reports that servers may be missing.
+	case isUnreadableInclude:
 		a.noteLooser(d, "%s, and it may contain access rules: %s", d.readFailure, copyRemedy)
 	case d.name == "include":
 		a.Detail(d.place(), "no file matches this pattern, so nothing is included")
@@ -176,7 +177,8 @@ func (a audit) noteByTable(d *directive) (valid bool) {
 func (a audit) affectsProxiedClients(d *directive) bool {
 	return d.parent.name == "upstream" || slices.ContainsFunc(a.proxying, func(block *directive) bool {
 		nearest := block.inherited(d.name)
-		return within(block, d.parent) && (nearest == nil || !nearest[0].is("off"))
+		turnedOff := nearest != nil && nearest[0].is("off") // Any other inner value counts as leaving the feature on.
+		return within(block, d.parent) && !turnedOff
 	})
 }
 

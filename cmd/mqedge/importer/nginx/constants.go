@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// constants holds the variables whose value is the same for all requests at some point of a server. A value can name other variables.
-// A variable that differs between requests is absent, or its value names such a variable: see unknownValue.
+// constants maps variables to the text that replaces them at some point of a server, as after "set $backend emqx:8083". The text can
+// contain variables that stay unresolved, such as $host. A variable that only some requests set gets the placeholder unknownValue.
+// A map or geo whose value differs between clients is absent.
 type constants map[string]string
 
 // replaceConstants writes the values of constant variables into the directives that lead to endpoints, so that the rest of the import
@@ -15,7 +16,8 @@ type constants map[string]string
 func (im *importer) replaceConstants(section *directive) {
 	global := constants{}
 	for name, d := range im.variables {
-		if value, ok := d.onlyValue(); ok && d.captured == nil {
+		shadowedByRegexpGroup := d.shadowedBy != nil
+		if value, ok := d.onlyValue(); ok && !shadowedByRegexpGroup {
 			global[name] = value
 		}
 	}
@@ -65,15 +67,14 @@ func (c constants) after(block *directive) constants {
 	return c
 }
 
-// run applies the set directives of a block. always means that all requests get to it. That no longer holds after a break,
-// which skips the remaining directives.
+// run applies the set directives of a block. always means that all requests get to the next directive.
 func (c constants) run(block *directive, always bool) {
 	for _, d := range block.block {
 		switch {
 		case d.name == "if":
 			c.run(d, false)
-			always = always && !slices.ContainsFunc(d.block, breaks)
-		case breaks(d):
+			always = always && !slices.ContainsFunc(d.block, skipsLaterSets)
+		case skipsLaterSets(d):
 			always = false
 		case d.name == "set" && len(d.args) == 2:
 			name, value := variable(d.args[0]), c.expand(d.args[1])
@@ -90,11 +91,11 @@ func (c constants) run(block *directive, always bool) {
 // unknownValue is a variable that no file defines. It stands for a value that depends on the request.
 const unknownValue = "set_for_some_requests"
 
-func breaks(d *directive) bool {
-	return d.name == "break" || d.name == "rewrite" && len(d.args) > 2
+func skipsLaterSets(d *directive) bool {
+	isRewriteWithFlag := d.name == "rewrite" && len(d.args) > 2 // The flag is last, break, redirect or permanent.
+	return d.name == "break" || isRewriteWithFlag
 }
 
-// expand replaces the constants in a text.
 func (c constants) expand(text string) string {
 	var done string
 	for {

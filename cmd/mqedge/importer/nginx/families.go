@@ -13,12 +13,15 @@ import (
 // families has the sites (http server blocks) at 0.0.0.0 and at [::] on one port, each list with its default server first. nginx chooses a
 // site for each address separately, whereas in mqedge [::] includes IPv4, so both lists must share a listener.
 //
-// The field ipv6 is only for the wildcard [::]. The sites at a specific address, even an IPv6 one, are all in the field ipv4.
+// A specific address, even an IPv6 one, has only one list, which is stored in ipv4.
+//
+// A site has no routes if it refuses all requests, or cannot be imported (staysInNginx). It is unreachable if it has no name and is
+// not a default server.
 type families struct{ ipv4, ipv6 []*site }
 
 func (l listen) isAnyIPv6() bool { return strings.HasPrefix(l.binds[0], "[::]:") }
 
-// familiesAt returns the sites for an addressKey. It omits an address at which no site can be imported.
+// familiesAt returns the sites at key, a host:port in which 0.0.0.0 also stands for [::]. A list is nil if none of its sites has routes.
 func (im *importer) familiesAt(key string) families {
 	return families{ipv4: im.sitesAt(key, false), ipv6: im.sitesAt(key, true)}
 }
@@ -32,7 +35,7 @@ func (im *importer) sitesAt(key string, anyIPv6 bool) (sites []*site) {
 			sites = append(sites, s)
 		}
 	}
-	if !slices.ContainsFunc(sites, func(s *site) bool { return !s.servesNothing() }) {
+	if !slices.ContainsFunc(sites, func(s *site) bool { return !s.hasNoRoutes() }) {
 		return nil
 	}
 	return sites
@@ -54,7 +57,7 @@ func (f families) differ() bool {
 	return f.ipv4 != nil && f.ipv6 != nil && !slices.Equal(f.ipv4, f.ipv6)
 }
 
-// groupingKey returns a text made of the sites' pointers. Addresses with the same key can share a listener.
+// groupingKey identifies the sites. Addresses with the same key can share a listener.
 func (f families) groupingKey() string {
 	if f.differ() {
 		return fmt.Sprint(f.ipv4, f.ipv6)
@@ -76,7 +79,7 @@ func (im *importer) needsIPv6Routes(f families, l *configs.Listener) bool {
 		return false
 	}
 	certificates := func(s *site) []*directive { return s.server.inherited("ssl_certificate") }
-	if s := f.ipv6[0]; l.TLS != nil && !s.servesNothing() && !slices.EqualFunc(certificates(s), certificates(f.ipv4[0]), sameDirective) {
+	if s := f.ipv6[0]; l.TLS != nil && !s.hasNoRoutes() && !slices.EqualFunc(certificates(s), certificates(f.ipv4[0]), sameDirective) {
 		im.note(s.server, "this is the default server only for IPv6, but clients without a known SNI get the same certificate over "+
 			"IPv6 as over IPv4")
 	}
@@ -105,24 +108,24 @@ func (im *importer) needsIPv6Routes(f families, l *configs.Listener) bool {
 
 const cannotSeparate = "behind a load balancer, mqedge cannot tell whether a request arrives over IPv4 or IPv6"
 
-// noteRoutedLikeIPv4 reports a site whose IPv6 clients are routed like IPv4 clients, although nginx treats them differently.
+// noteRoutedLikeIPv4 reports a site from differingIPv6Sites whose IPv6 clients must use the IPv4 routes. "Looser" means that
+// mqedge may admit clients that nginx refuses.
 func (im *importer) noteRoutedLikeIPv4(s *site, f families) {
 	const others = "some IPv6 clients of this server get the server that nginx chooses for IPv4"
 	ipv4Default := f.ipv4[0]
-	losesNames := f.ipv4OnlyNames().hasAny(s) // An IPv4-only site has one of the names of s, and may take its requests.
-	servedByName := !s.servesNothing() && !s.names.none() && !im.hasAddressRules(s)
-	// The caller has noted that an IPv4-only default server gains IPv6 clients. A plain note then suffices if s stays in nginx, or is
-	// still reachable by name without address rules.
-	defaultGainsIPv6 := !slices.Contains(f.ipv6, ipv4Default) && (s.staysInNginx || servedByName)
-	isIPv6Default := s == f.ipv6[0]
-	// Either the IPv4 default server now refuses unknown hosts over IPv6 too, or s refuses its own names over IPv4 too.
-	onlyAddsRefusals := !losesNames && (ipv4Default.servesNothing() || !isIPv6Default)
+	isIPv6Only, isIPv6Default := !slices.Contains(f.ipv4, s), s == f.ipv6[0]
+	keepsNames := !f.ipv4OnlyNames().hasAny(s) // No IPv4-only site has a name of s.
+	refusesUnknownHostsOverBoth := ipv4Default.hasNoRoutes()
+	refusesOwnNamesOverBoth := isIPv6Only && !isIPv6Default && s.hasNoRoutes()
+	defaultIsIPv4Only := !slices.Contains(f.ipv6, ipv4Default)
+	servedByName := !s.hasNoRoutes() && !s.names.none() && !im.hasAddressRules(s)
 	switch {
-	case !s.servesNothing() && !slices.Contains(f.ipv4, s):
+	case isIPv6Only && !s.hasNoRoutes():
 		im.noteLooser(s.server, "this server listens only on IPv6, but would share its routes with IPv4; %s", cannotSeparate)
-	case onlyAddsRefusals:
+	case keepsNames && (refusesUnknownHostsOverBoth || refusesOwnNamesOverBoth):
 		im.noteStricter(s.server, "some clients that nginx refuses over only one of IPv4 and IPv6 are refused over both; %s", cannotSeparate)
-	case !losesNames && defaultGainsIPv6:
+	case keepsNames && defaultIsIPv4Only && (s.staysInNginx || servedByName):
+		// s is the IPv6 default server, and loses only the unknown hosts. The caller has reported that ipv4Default gains IPv6 clients.
 		im.note(s.server, "%s; %s", others, cannotSeparate)
 	case im.isUnrestricted(s): // The site has no rules that its clients could avoid.
 		im.noteStricter(s.server, "%s; %s", others, cannotSeparate)

@@ -16,21 +16,24 @@ type inexactKey struct {
 	routeKey string // The case-sensitive condition of the route: client_id or username.
 }
 
-// noteInexact reports the inexact keys among choices: a proxy_pass's possible values, in route order.
+// noteInexact reports the inexact keys among choices: a proxy_pass's possible values, in route order. A wider route takes clients from
+// later routes, and a case-sensitive one loses clients to them.
 func (im *importer) noteInexact(choices []choice) {
 	var refusalFollows, upstreamFollows bool
 	for _, c := range slices.Backward(choices) {
 		refuses := im.leadsNowhere(c.value)
 		for _, k := range c.inexact {
+			isWider := k.whyWider != ""
+			isCaseSensitive := !isWider
 			switch {
 			case refuses && !upstreamFollows: // The clients are refused whether or not they match.
-			case k.whyWider != "" && !refuses && refusalFollows:
+			case isWider && !refuses && refusalFollows:
 				im.noteLooser(k.from, "%s, which also matches clients that nginx refuses", k.whyWider)
-			case k.whyWider != "":
+			case isWider:
 				im.noteStricter(k.from, "%s, which also takes clients away from other entries or the default", k.whyWider)
-			case refuses:
+			case isCaseSensitive && refuses:
 				im.noteLooser(k.from, "nginx ignores case here, but mqedge does not, so a refused %s is served if its case differs", k.routeKey)
-			default:
+			case isCaseSensitive:
 				im.noteStricter(k.from, "nginx ignores case here, but mqedge does not, so other spellings miss their route: list each "+
 					"spelling that clients use in the routes' %s", k.routeKey)
 			}
@@ -56,17 +59,20 @@ func lowerAndWrittenPatterns(expression string) (patterns []string, exact bool) 
 	}
 	// Without (?i), literal letters keep their case. lowerCaseOnly then affects only classes such as [Aa].
 	written, writtenExact := convert.Patterns(strings.ReplaceAll(expression, "(?i)", ""), lowerCaseOnly)
+	if writtenExact != exact { // One flag cannot describe both spellings, so keep only the lower case.
+		return patterns, exact
+	}
 	for _, p := range written {
-		if writtenExact == exact && !slices.Contains(patterns, p) { // The result exact must describe both spellings.
+		if !slices.Contains(patterns, p) {
 			patterns = append(patterns, p)
 		}
 	}
 	return patterns, exact
 }
 
-// needsCapitals reports whether some pattern has capitals but no lower-case twin. For example, ~^EU- does not match the server name eu-1 in
-// nginx, but its route does, because mqedge ignores the case of server names.
-func needsCapitals(patterns []string) bool {
+// lacksLowerCasePattern reports whether the list has a pattern such as EU-* without also having eu-*. Its route then matches more than
+// nginx does, because mqedge ignores the case of server names.
+func lacksLowerCasePattern(patterns []string) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return !slices.Contains(patterns, strings.ToLower(p)) })
 }
 

@@ -12,11 +12,12 @@ import (
 // change these files and reload nginx, but the generated configuration has only a copy. It reports whether an imported server uses anything
 // in the block, and must be called after the import of all servers.
 func (im *importer) noteLists(block *directive) (imported bool) {
-	imported = im.usedByImport[block] // The audit visits what imported servers use.
+	imported = im.usedByImport[block]
+	// The parser moves resolved includes to inclusions. One that remains in the block has failed, or matches no file.
 	lists := slices.Clone(block.inclusions)
 	for _, d := range block.block {
 		imported = im.noteLists(d) || imported
-		if d.includesPattern() && d.readFailure == "" { // An include without an error stays in the tree only if no file matches it.
+		if d.includesPattern() && d.readFailure == "" {
 			lists = append(lists, inclusion{by: d, file: d.args[0]})
 		}
 	}
@@ -54,7 +55,7 @@ func (in inclusion) isList() bool {
 		return false
 	case empty && in.by.includesPattern(): // Most hosts have an empty conf.d or default.d, so only the name can tell.
 		return namedAsList
-	case empty:
+	case empty: // A list may be empty for now. Stock files are mime.types and the like.
 		return !in.by.includesStockFile()
 	case block.name == "upstream":
 		return in.hasOnly("server")

@@ -22,7 +22,7 @@ type webRoute struct {
 	target    *target
 	secure    bool // The endpoints use TLS.
 	isMQTT    bool // It is surely for MQTT over WebSocket.
-	maybeMQTT bool // It may lead to a broker.
+	maybeMQTT bool // Weaker evidence suggests that it leads to a broker.
 	isGRPC    bool
 	why       string // Why its proxy_pass or grpc_pass cannot be imported.
 
@@ -39,8 +39,8 @@ func (im *importer) readLocations(s *site, secure bool) bool {
 	}
 	var routes []webRoute
 	for _, location := range locations(s.server) {
-		healthPath := healthCheckPath(location)
-		if s.hasGRPC || s.healthPath != "" { // A site gets at most one health path, and a gRPC site none.
+		healthPath := healthCheckPath(location) // The listener itself answers this path.
+		if s.hasGRPC || s.healthPath != "" {    // A site gets at most one health path, and a gRPC site none.
 			healthPath = ""
 		}
 		s.healthPath = cmp.Or(s.healthPath, healthPath)
@@ -49,7 +49,8 @@ func (im *importer) readLocations(s *site, secure bool) bool {
 			routes = append(routes, im.readLocation(s, location, secure))
 		}
 	}
-	// A server for MQTT or gRPC is the reason for the import, so what it loses is reported as a risk. A web site can stay in nginx.
+	// If mqedge cannot reproduce something, a web site stays in nginx as a whole. A server for MQTT or gRPC is the reason for the import,
+	// so its losses are only reported.
 	s.forMQTTOrGRPC = s.hasGRPC || onlyMQTT(s.server, routes)
 	switch d := needsNginx(s.server, routes); {
 	case d != nil && !s.forMQTTOrGRPC:
@@ -58,10 +59,10 @@ func (im *importer) readLocations(s *site, secure bool) bool {
 		keepOnlyGRPC(routes, im.Origin(d.place()))
 	}
 	withBroker := slices.ContainsFunc(routes, func(r webRoute) bool { return r.maybeMQTT })
-	proxyingCount := len(slices.DeleteFunc(slices.Clone(routes), func(r webRoute) bool { return r.pass == nil }))
+	onlyOneProxies := len(slices.DeleteFunc(slices.Clone(routes), func(r webRoute) bool { return r.pass == nil })) == 1
 	for _, r := range routes {
-		if r.pass == nil && !r.redirects && !r.refuses {
-			// mqedge cannot serve this location. Refusing its requests is better than losing a broker's clients for a fixed response.
+		if unsupported := r.pass == nil && !r.redirects && !r.refuses; unsupported {
+			// A mere "return 200" is not worth leaving a site with a broker in nginx.
 			canRefuse := s.forMQTTOrGRPC || withBroker && statusOf(r.location) == "200"
 			if !canRefuse {
 				return im.keepInNginx(s, contentOf(r.location), r.why)
@@ -73,8 +74,8 @@ func (im *importer) readLocations(s *site, secure bool) bool {
 				im.noteStricter(r.location, "%s, so its requests are refused: keep nginx for it", cmp.Or(r.why, "mqedge cannot do what this location does"))
 			}
 		}
-		matchRisk := im.readPaths(&r, proxyingCount == 1)
-		parts, rewriteRisk := im.changePaths(r)
+		matchRisk := im.readPaths(&r, onlyOneProxies)
+		locationRoutes, rewriteRisk := im.changePaths(r)
 		if risk := cmp.Or(matchRisk, rewriteRisk); risk != "" {
 			if !s.forMQTTOrGRPC {
 				return im.keepInNginx(s, r.location, risk)
@@ -84,8 +85,8 @@ func (im *importer) readLocations(s *site, secure bool) bool {
 				continue
 			}
 		}
-		s.routes = append(s.routes, parts...)
-		if slashless, needed := withoutSlash(r, parts, routes); needed {
+		s.routes = append(s.routes, locationRoutes...)
+		if slashless, needed := withoutSlash(r, locationRoutes, routes); needed { // For /app, if the location is /app/.
 			s.routes = append(s.routes, slashless)
 		}
 	}
@@ -128,7 +129,7 @@ func contentOf(location *directive) *directive {
 	return location
 }
 
-// readLocation finds out what a location does with its requests. If mqedge cannot do that, the result neither passes, redirects nor refuses.
+// readLocation returns a route that neither passes, redirects nor refuses if mqedge cannot reproduce the location.
 func (im *importer) readLocation(s *site, location *directive, secure bool) webRoute {
 	r := webRoute{location: location, refuses: refusesAll(location), isGRPC: has(location, "grpc_pass")}
 	name := "proxy_pass"
@@ -195,7 +196,8 @@ func onlyMQTT(server *directive, routes []webRoute) bool {
 		!slices.ContainsFunc(routes, other)
 }
 
-// needsNginx returns a directive by which a web site serves files, or a known one that changes what it serves, or nil.
+// needsNginx returns a directive by which a web site serves files, or an untranslated one that changes who is served, or nil.
+// Call it after readLocation, which marks the "if" and rewrite directives that it translates.
 func needsNginx(server *directive, routes []webRoute) *directive {
 	catchAll := slices.ContainsFunc(routes, func(r webRoute) bool {
 		return isRoot(r.location) && len(r.location.args) == 1 || r.location.args[0] == "^~" && isRoot(r.location)
@@ -209,14 +211,16 @@ func needsNginx(server *directive, routes []webRoute) *directive {
 	for _, block := range blocks {
 		i := slices.IndexFunc(block.block, func(d *directive) bool {
 			switch d.name {
-			case "server", "limit_req": // A lost rate limit is a risk that the operator may accept.
+			case "server": // Each site is checked separately.
+				return false
+			case "limit_req": // A lost rate limit is a risk that the operator may accept.
 				return false
 			case "root":
 				return !catchAll
 			case "error_page":
 				return !forFailures(d)
 			}
-			row, known := d.effectRow()
+			row, known := d.effectRow() // Without d, mqedge may serve more clients (looser) or fewer (stricter).
 			changesWhoIsServed := known && (row.effect == looser || row.effect == stricter)
 			return changesWhoIsServed && !d.translated && !d.is("off")
 		})
@@ -234,7 +238,8 @@ func (im *importer) isMQTT(location *directive) bool {
 	if !evidence.WebSocket {
 		return false
 	}
-	if !evidence.MQTTPath { // Many files pass upgrades on in every location, so an upgrade is evidence only with an MQTT path.
+	// Many files pass upgrades on in every location. So without an MQTT path, names and ports alone must decide, as in emqx:8083.
+	if !evidence.MQTTPath {
 		evidence.WebSocket = false
 	}
 	protocol, _ := evidence.Protocol()
@@ -279,7 +284,7 @@ func refusesAll(block *directive) bool {
 
 func isRefusal(status string) bool { return len(status) == 3 && (status[0] == '4' || status[0] == '5') }
 
-// statusOf returns the status of a block's first return, or "".
+// statusOf returns the status of the first return, or "".
 func statusOf(block *directive) string {
 	if found := block.named("return"); found != nil && len(found[0].args) > 0 {
 		return found[0].args[0]

@@ -13,13 +13,13 @@ import (
 type ipv4Form int
 
 const (
-	plainIPv4  ipv4Form = 1 << iota // An example is 10.0.0.1.
-	mappedIPv4                      // An example is ::ffff:10.0.0.1, as a socket with ipv6only=off reports it.
+	plainIPv4  ipv4Form = 1 << iota // Like 10.0.0.1.
+	mappedIPv4                      // Like ::ffff:10.0.0.1, as a socket with ipv6only=off reports it.
 )
 
 // formOf returns the form in which an IPv4 address or network is written, or 0 for any other text.
 func formOf(text string) ipv4Form {
-	switch p, ok := convert.Prefix(text); {
+	switch p, ok := convert.Prefix(text); { // Prefix turns a mapped address into plain IPv4.
 	case !ok || !p.Addr().Is4():
 		return 0
 	case strings.Contains(text, ":"):
@@ -32,7 +32,6 @@ func formOf(text string) ipv4Form {
 // servers there.
 func (im *importer) isDualStack(l listen) bool { return im.dualStack[l.binds[0]] }
 
-// ipv4FormAt returns the form in which the socket of a listen directive reports its IPv4 peers.
 func (im *importer) ipv4FormAt(l listen) ipv4Form {
 	if im.isDualStack(l) {
 		return mappedIPv4
@@ -45,7 +44,7 @@ func (im *importer) ipv4FormsIn(block *directive) (forms ipv4Form) {
 	for _, l := range im.parseListensQuietly(serverOf(block)) {
 		forms |= im.ipv4FormAt(l)
 	}
-	if forms == 0 || usesRealIP(block) {
+	if hasNoListens := forms == 0; hasNoListens || usesRealIP(block) { // A load balancer can report plain addresses on any socket.
 		forms |= plainIPv4
 	}
 	return forms
@@ -82,12 +81,12 @@ func (im *importer) comparesAddressText(server *directive) bool {
 	})
 }
 
-// ruleClients returns the clients that an allow or a deny matches. asIPv6 means that nginx compares IPv4 clients with the IPv6 rules, as it
-// does for IPv4-mapped clients if there are no IPv4 rules. forwarded is the result of usesRealIP.
-func ruleClients(d *directive, asIPv6, forwarded bool) convert.Addresses {
+// ruleClients returns the clients that an allow or a deny matches. To nginx, a mapped rule such as "deny ::ffff:10.0.0.1" is an IPv6 rule.
+// IPv6 rules apply to IPv4 clients only if those are mapped and the block has no IPv4 rules: then asIPv6 is true.
+func ruleClients(d *directive, asIPv6, behindBalancer bool) convert.Addresses {
 	text := strings.Join(d.args, " ")
 	p, ok := convert.Prefix(text)
-	isMappedRule := formOf(text) == mappedIPv4 // As in "deny ::ffff:10.0.0.1".
+	isMappedRule := formOf(text) == mappedIPv4
 	switch {
 	case text == "all":
 		return convert.Everyone()
@@ -96,11 +95,14 @@ func ruleClients(d *directive, asIPv6, forwarded bool) convert.Addresses {
 		d.risk("%s is not an address or a range, so this rule is lost", convert.Quote(text))
 	case asIPv6 && p.Contains(netip.MustParseAddr("::ffff:0.0.0.0")): // An IPv6 range such as ::/0 includes every mapped address.
 		return convert.From(p).Or(allIPv4())
-	case !isMappedRule || asIPv6:
+	case !isMappedRule:
 		return convert.From(p)
-	case forwarded && d.name == "deny": // A load balancer may send this form. In doubt, a deny applies and an allow does not.
+	// Only mapped rules remain.
+	case asIPv6:
 		return convert.From(p)
-	default: // To nginx, a mapped rule is an IPv6 rule.
+	case behindBalancer && d.name == "deny": // A load balancer may send this form. In doubt, a deny applies and an allow does not.
+		return convert.From(p)
+	default:
 		d.deferNote("this rule never matches where nginx compares IPv4 clients only with IPv4 rules, so it is skipped there")
 	}
 	return convert.Addresses{}

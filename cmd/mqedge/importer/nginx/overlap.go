@@ -31,9 +31,9 @@ func (im *importer) readSockets(block *directive) {
 	}
 }
 
-// noteOverlap reports a listener as looser if it would get the clients of another server. nginx prefers a server for one address to a
+// noteBindOverlap reports a listener as looser if it would get the clients of another server. nginx prefers a server for one address to a
 // server for all, and chooses among stream servers by name. served has the servers whose rules the listener applies.
-func (im *importer) noteOverlap(l *configs.Listener, served ...*directive) {
+func (im *importer) noteBindOverlap(l *configs.Listener, served ...*directive) {
 	own := map[*directive]bool{}
 	for _, server := range served {
 		own[server] = true

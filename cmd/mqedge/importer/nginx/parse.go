@@ -23,7 +23,7 @@ const (
 	maxDepth = 100      // Levels of nested blocks.
 )
 
-// directive is a directive of nginx with its position. The children of a block have it as their parent.
+// directive is a node of the parsed configuration.
 type directive struct {
 	name   string
 	args   []string
@@ -36,16 +36,16 @@ type directive struct {
 
 	comments     []string // The comments in a block and above it.
 	readFailure  string   // Why an include could not be read, or "".
-	hadVariables bool     // Its value had variables, so nginx evaluates it for each request. See replaceConstants.
-	implied      bool     // wrapFragment made this block up. The real one, in the including file, may have more directives.
+	hadVariables bool     // Its value had variables before replaceConstants ran. nginx evaluates such a value for each request.
+	implied      bool     // This http or stream block was added around a file of bare servers. The real block may have more directives.
 
 	inclusions []inclusion                  // The files whose content is in block.
 	geoCache   map[string]convert.Addresses // Caches clientsByValue, because a geo block can be long.
 
 	// The translation sets these fields for the audit (audit.go), which then reports what each imported server loses.
-	translated    bool         // This form of the directive was translated, so its note in directives.go does not apply.
-	risks         []string     // Reasons why mqedge may admit clients that nginx refuses.
-	deferredNotes []string     // Texts for informational notes.
+	translated    bool     // This form of the directive was translated, so its note in directives.go does not apply.
+	risks         []string // Reasons why mqedge may admit clients that nginx refuses.
+	deferredNotes []string
 	upstreams     []*directive // The upstreams that it passes clients to.
 }
 
@@ -73,7 +73,7 @@ func parse(file string) (*directive, error) {
 		ParseComments: true,
 		LexOptions:    lexOptions(),
 	})
-	if err != nil && r.err == nil {
+	if err != nil && r.openErr == nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	root := &directive{file: file, line: 1, block: []*directive{}}
@@ -83,8 +83,8 @@ func parse(file string) (*directive, error) {
 		root.restoreRejected(payload.Errors)
 	}
 	root.wrapFragment()
-	if r.err != nil {
-		if err := r.errors(payload, root); err != nil {
+	if r.openErr != nil {
+		if err := r.fatalErrors(payload, root); err != nil {
 			return nil, err
 		}
 	}
@@ -113,7 +113,7 @@ func (d *directive) restoreRejected(rejected []crossplane.PayloadError) {
 	}
 }
 
-// lastBlock returns the last block with a name that begins in a file up to a line, or nil.
+// lastBlock returns the last block called name that begins at or before file:line, or nil.
 func (d *directive) lastBlock(name, file string, line int) (found *directive) {
 	for _, child := range d.block {
 		if child.name == name && child.block != nil && child.file == file && child.line <= line {
@@ -137,13 +137,13 @@ var errUnreadable = errors.New("cannot read the file")
 
 // reader opens and caches files for the parser. It checks that their blocks are well formed.
 type reader struct {
-	dump  dump // The output of `nginx -T`, or nil to read from disk.
-	cache map[string][]byte
-	size  int64
-	err   error // All errors of open, joined.
+	dump    dump // The output of `nginx -T`, or nil to read from disk.
+	cache   map[string][]byte
+	size    int64
+	openErr error // All errors of open, joined.
 
-	// unreadable has the texts of the errors that wrap errUnreadable. The parser passes on only the text of an error.
-	unreadable []string
+	// The errors that wrap errUnreadable. The parser passes on only their text.
+	unreadableTexts []string
 }
 
 func (r *reader) open(file string) (io.ReadCloser, error) {
@@ -155,9 +155,9 @@ func (r *reader) open(file string) (io.ReadCloser, error) {
 			err = wellFormed(file, data)
 		}
 		if err != nil {
-			r.err = errors.Join(r.err, err)
+			r.openErr = errors.Join(r.openErr, err)
 			if errors.Is(err, errUnreadable) {
-				r.unreadable = append(r.unreadable, err.Error())
+				r.unreadableTexts = append(r.unreadableTexts, err.Error())
 			}
 			return nil, err
 		}
@@ -166,20 +166,20 @@ func (r *reader) open(file string) (io.ReadCloser, error) {
 	return io.NopCloser(bytes.NewReader(data)), nil
 }
 
-// errors returns the errors, with the includes that led to them. An optional file, such as mime.types, causes no error: its include gets a
-// readFailure instead.
-func (r *reader) errors(payload *crossplane.Payload, root *directive) error {
+// fatalErrors returns the errors of open, each with the position of its include. The parser's errors have that position, and are matched
+// by text. An unreadable optional file, such as mime.types, is not fatal: its include gets a readFailure instead.
+func (r *reader) fatalErrors(payload *crossplane.Payload, root *directive) error {
 	var errs []error
 	anyFromInclude := false
 	if payload != nil {
-		openErrors := strings.Split(r.err.Error(), "\n")
+		openErrors := strings.Split(r.openErr.Error(), "\n")
 		for _, e := range payload.Errors {
 			p, ok := errors.AsType[*crossplane.ParseError](e.Error)
 			if !ok || p.File == nil || p.Line == nil || !slices.Contains(openErrors, p.What) {
 				continue
 			}
 			anyFromInclude = true
-			unreadable := slices.Contains(r.unreadable, p.What)
+			unreadable := slices.Contains(r.unreadableTexts, p.What)
 			if include := root.includeOf(p.What, *p.File, *p.Line); include != nil && unreadable && include.isOptionalInclude() {
 				include.readFailure = p.What
 				include.assumeStockContent()
@@ -192,8 +192,8 @@ func (r *reader) errors(payload *crossplane.Payload, root *directive) error {
 			errs = append(errs, fmt.Errorf("%s:%d: include: %s%s", *p.File, *p.Line, p.What, remedy))
 		}
 	}
-	if !anyFromInclude {
-		return r.err
+	if !anyFromInclude { // The main file failed.
+		return r.openErr
 	}
 	return errors.Join(errs...)
 }

@@ -23,14 +23,13 @@ func isPlainPath(path string) bool {
 	return strings.HasPrefix(path, "/") && !strings.ContainsAny(path, "*?") && !strings.ContainsFunc(path, convert.Control)
 }
 
-// readPaths sets the paths of a route. If mqedge cannot compare them as nginx does, it returns the risk. alone means that no other location
-// passes requests on.
-func (im *importer) readPaths(r *webRoute, alone bool) (risk string) {
+// readPaths sets the paths of a route. If mqedge cannot compare them as nginx does, it returns the risk.
+func (im *importer) readPaths(r *webRoute, onlyOneProxies bool) (risk string) {
 	const cannotMatch = "mqedge cannot match paths as this location does, so requests may take a route with other rules"
 	modifier, path := r.modifier(), r.pattern()
 	switch {
 	case r.isRegexp():
-		if !im.readRegexpPaths(r, alone) {
+		if !im.readRegexpPaths(r, onlyOneProxies) {
 			return cannotMatch
 		}
 	case !isPlainPath(path) || modifier != "" && modifier != "=" && modifier != "^~":
@@ -54,7 +53,7 @@ var negativeLookahead = regexp.MustCompile(`\(\?![^()]*\)`)
 
 // readRegexpPaths sets the paths of a location with a regular expression. It returns false if mqedge could then admit a request that nginx
 // refuses.
-func (im *importer) readRegexpPaths(r *webRoute, alone bool) bool {
+func (im *importer) readRegexpPaths(r *webRoute, onlyOneProxies bool) bool {
 	expression := r.pattern()
 	if r.refuses { // It is safe to refuse too much.
 		expression = negativeLookahead.ReplaceAllString(expression, "")
@@ -63,7 +62,7 @@ func (im *importer) readRegexpPaths(r *webRoute, alone bool) bool {
 	if r.isGRPC && !r.refuses { // The dots in the name of a service are rarely escaped, and are meant literally.
 		expression = serviceDot.ReplaceAllString(expression, `$1\.$2`)
 	}
-	patterns, equivalent := convert.Patterns(expression, ignoresCase)
+	patterns, equivalent := convert.Patterns(expression, ignoresCase) // Unless equivalent, the patterns match more paths.
 	var paths []string
 	for _, p := range patterns {
 		if rest, anywhere := strings.CutPrefix(p, "*"); anywhere { // A route's path must begin with a slash, so */x becomes /*/x and /x.
@@ -77,10 +76,11 @@ func (im *importer) readRegexpPaths(r *webRoute, alone bool) bool {
 	if paths == nil || slices.ContainsFunc(paths, func(p string) bool { return !strings.HasPrefix(p, "/") || strings.Contains(p, "?") }) {
 		return false
 	}
-	// A pattern without a final * needs exact_path. The other patterns mean the same there as in path.
+	// Under the key path, /a also matches /a/b. So one pattern without a final * moves the whole list to exact_path, which allows * too.
 	r.paths, r.exact = paths, slices.ContainsFunc(paths, func(p string) bool { return !strings.HasSuffix(p, "*") })
+	isSoleProxyingLocation := r.pass != nil && onlyOneProxies
 	switch {
-	case ignoresCase && (r.pass == nil || !alone): // /ADMIN would miss the route for /admin, and could take another.
+	case ignoresCase && !isSoleProxyingLocation: // /ADMIN would miss the route for /admin, and could take another.
 		return false
 	case ignoresCase:
 		im.noteStricter(r.location, "mqedge matches paths case-sensitively, so only %s is served", convert.Quote(strings.Join(paths, ", ")))
@@ -108,8 +108,8 @@ func withoutSlash(r webRoute, ownRoutes, siteRoutes []webRoute) (slashless webRo
 		}
 		needed = needed || other.pass != nil && other.modifier() != "=" && strings.HasPrefix(path, other.pattern())
 	}
-	// mqedge redirects /app to /app/ if a route strips the prefix /app and adds /app/. But that route also matches the paths under /app/,
-	// which an exact location must not get.
+	// mqedge redirects /app as a side effect of stripping the prefix /app and adding /app/. Such a route also passes on the paths under
+	// /app/ unchanged, so it only suits a prefix location that strips nothing.
 	cannotRedirect := r.exact || slices.ContainsFunc(ownRoutes, func(part webRoute) bool { return part.stripPath })
 	clientsIgnoreRedirects := r.isMQTT || r.isGRPC
 	if cannotRedirect || clientsIgnoreRedirects {

@@ -10,7 +10,8 @@ import (
 
 const refusedByNginx = "nginx refuses these clients"
 
-// destination is where a server sends the clients that meet some conditions.
+// destination is where a server sends some clients. Its choice is one possible value of proxy_pass, such as a map entry, with the
+// conditions and listening port (0 for any) that select it.
 type destination struct {
 	choice
 	target *target // nil means that the clients are refused.
@@ -31,33 +32,30 @@ func (im *importer) destinations(server *directive, vars availableVars) (all []d
 	if why != "" {
 		return nil, why
 	}
-	var failed []destination
+	var failed []destination // Those that cannot be imported, and a default that refuses.
 	var reasons []string
-	found := false
+	anyImported := false
 	for _, c := range choices {
-		d, why := destination{choice: c}, refusedByNginx
+		d, reason := destination{choice: c}, refusedByNginx
 		nginxRefuses := c.value == ""
 		if !nginxRefuses {
-			d.target, why = im.targetOf(c.from, c.value)
+			d.target, reason = im.targetOf(c.from, c.value)
 			isAddressInEntry := d.target != nil && !d.target.isUpstreamBlock && c.from != pass
 			if isAddressInEntry { // Name its upstream after the key of the map entry.
 				d.target.label = hostOf(c.from.name)
 			}
 		}
-		if nginxRefuses && !convert.Unconditional(c.conditions) {
-			d.conditions.Refuse = true
-			all = append(all, d)
-			continue
+		needsRoute := !convert.Unconditional(c.conditions)
+		isIntendedRefusal := nginxRefuses && needsRoute
+		if d.target == nil && !isIntendedRefusal {
+			failed, reasons = append(failed, d), append(reasons, reason)
 		}
-		if d.target == nil {
-			failed, reasons = append(failed, d), append(reasons, why)
-		}
-		// If a destination cannot be imported, its route must refuse, or its clients would fall through to a later route.
-		d.conditions.Refuse = d.target == nil && !convert.Unconditional(c.conditions)
+		// A route without a target must refuse, or its clients would fall through to a later route.
+		d.conditions.Refuse = d.target == nil && needsRoute
 		all = append(all, d)
-		found = found || d.target != nil
+		anyImported = anyImported || d.target != nil
 	}
-	if !found {
+	if !anyImported {
 		return nil, append(reasons, refusedByNginx)[0]
 	}
 	im.noteInexact(choices)
@@ -103,10 +101,12 @@ func (im *importer) setRoutes(s *directive, to []destination, l *configs.Listene
 	var routes []destination
 	var defaultTarget *target
 	for _, d := range to {
-		switch unreadableKey := convert.Lacking(d.conditions, l); {
+		unreadableKey := convert.Lacking(d.conditions, l) // A condition that l cannot test, such as client_id with protocol tcp.
+		isCONNECTField := unreadableKey != "" && unreadableKey != "sni"
+		switch {
 		case convert.Unconditional(d.conditions):
 			defaultTarget = d.target
-		case unreadableKey != "" && unreadableKey != "sni" && im.flagOn(s, "mqtt_preread", false):
+		case isCONNECTField && im.flagOn(s, "mqtt_preread", false): // nginx can read it.
 			im.noteLooser(d.from, "with protocol %s, mqedge does not read the %s, so these clients are routed like all others",
 				l.Protocol, unreadableKey)
 		case unreadableKey != "":

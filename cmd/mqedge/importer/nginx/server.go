@@ -108,7 +108,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		return
 	}
 	im.keepIPv6Only(kind, &l)
-	im.noteOverlap(&l, s)
+	im.noteBindOverlap(&l, s)
 	if l.Protocol == "mqtt_ws" {
 		im.LoseCompression(&l)
 	}

@@ -28,8 +28,8 @@ func (im *importer) webSettings(s *site, at listen) (l configs.Listener, comment
 	if why := im.importAccess(s.settings, at, &l, comments); why != "" {
 		return l, nil, why
 	}
-	isLonePlaintextBroker := !at.ssl && s.forMQTTOrGRPC && len(im.sitesByAddress[at.addressKey()]) <= 1
-	if !isLonePlaintextBroker { // Such a site keeps mqedge's default timeout.
+	sharesAddress := len(im.sitesByAddress[at.addressKey()]) > 1
+	if usesNginxTimeout := at.ssl || !s.forMQTTOrGRPC || sharesAddress; usesNginxTimeout {
 		l.HandshakeTimeout = im.orDefault(s.server, "client_header_timeout", time.Minute, ".handshake_timeout", comments)
 	}
 	l.WebSocket.TrustForwarded = im.trustedForwarders(s, at).Prefixes()
@@ -73,8 +73,8 @@ func (im *importer) trustedForwarders(s *site, first listen) convert.Addresses {
 	return convert.Addresses{}
 }
 
-// noteRecursion reports that mqedge always skips trusted addresses in X-Forwarded-For. The two programs differ only if the last address
-// is trusted, so mqedge is looser only where the rules refuse such an address.
+// noteRecursion reports that mqedge always skips trusted addresses in X-Forwarded-For. Given "A, B" with B trusted, mqedge checks A, but
+// nginx without real_ip_recursive checks B. If the rules allow B, mqedge can only be stricter. Otherwise B can claim an allowed A.
 func (im *importer) noteRecursion(s *site, header *directive, trusted convert.Addresses) {
 	const (
 		difference = "with real_ip_recursive off, nginx uses the last address in X-Forwarded-For, but mqedge uses the last one that is " +
@@ -84,7 +84,7 @@ func (im *importer) noteRecursion(s *site, header *directive, trusted convert.Ad
 	for _, location := range s.proxyingLocations() {
 		deciding := location
 		if usesRealIP(s.server) && !im.flagOn(s.server, "real_ip_recursive", false) {
-			deciding = s.server // nginx has replaced the address before it chooses a location.
+			deciding = s.server // nginx has already taken the last address when it chooses a location.
 		}
 		at := cmp.Or(im.soleDirective(deciding, "real_ip_recursive"), header)
 		allowed := im.allowedClients(location)
@@ -117,7 +117,6 @@ func conflictingKey(a, b *configs.Listener) string {
 	return ""
 }
 
-// mergeSettings merges the settings of another site at the same address into l.
 func (im *importer) mergeSettings(l, other *configs.Listener, at listen) {
 	switch path := other.WebSocket.HealthPath; {
 	case path != "" && l.WebSocket.HealthPath != "" && path != l.WebSocket.HealthPath:
@@ -194,10 +193,9 @@ func (m *listenerSite) accessOf(r webRoute) access {
 }
 
 // behindNginx is the advice for brokers at the address of a site that stays in nginx. nginx must stay in front, because behind mqedge it
-// would see every request come from 127.0.0.1, which makes pages for localhost public. The brokers' location would also lose its password.
+// would see every request come from 127.0.0.1, which makes pages for localhost public. mqedge would also not check the brokers' auth_basic.
 const behindNginx = `nginx can pass MQTT clients on to mqedge: see "MQTT next to a web site" in docs/reference/nginx.md`
 
-// noteLeftOut reports a site that stays in nginx.
 func (im *importer) noteLeftOut(s *site) {
 	why := "left out, because " + cmp.Or(s.why, "it has no location that can be imported")
 	hasWebSocket := slices.ContainsFunc(locations(s.server), passesUpgrades)

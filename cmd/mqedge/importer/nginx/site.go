@@ -9,17 +9,18 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// defaultListen is the address of a server in http without listen.
+// defaultListen is for http servers without listen.
 const defaultListen = "0.0.0.0:80"
 
 // site is a server block in http {}. Sites that share an address become one listener, whose routes tell them apart by host name.
 //
-// If a site cannot be imported but others at its address can, their listener refuses the site's requests, so no other site gets them.
+// A site has no routes if it refuses all requests, or cannot be imported (staysInNginx). If other sites at its address get a listener,
+// that listener refuses the site's host names, so that no other site gets those requests.
 type site struct {
 	server        *directive
 	listens       []listen
-	names         hostNames  // Only read if other sites share its address.
-	routes        []webRoute // nil if it refuses all requests, or stays in nginx.
+	names         hostNames // Only read if other sites share its address.
+	routes        []webRoute
 	healthPath    string
 	settings      *directive // The block whose access settings apply: the server, or its only location that passes requests on.
 	hasGRPC       bool
@@ -63,7 +64,7 @@ func (im *importer) readSites(http *directive) {
 	}
 }
 
-func (s *site) servesNothing() bool { return s.routes == nil }
+func (s *site) hasNoRoutes() bool { return s.routes == nil }
 
 // proxyingLocations returns the imported locations of a site that pass requests on.
 func (s *site) proxyingLocations() []*directive {
@@ -116,7 +117,6 @@ func (l listen) addressKey() string {
 	return net.JoinHostPort(convert.SameHost(host), port)
 }
 
-// sitesSharingAddress returns the other sites that share an address with a server.
 func (im *importer) sitesSharingAddress(server *directive) []*site {
 	var others []*site
 	if s := im.sites[server]; s != nil {
@@ -130,7 +130,7 @@ func (im *importer) sitesSharingAddress(server *directive) []*site {
 // importSite imports a site together with those that share its addresses.
 func (im *importer) importSite(server *directive) {
 	s := im.sites[server]
-	if s.servesNothing() {
+	if s.hasNoRoutes() {
 		return
 	}
 	var pending []listen
@@ -138,7 +138,7 @@ func (im *importer) importSite(server *directive) {
 		if im.doneAddresses[l.addressKey()] { // The address was imported with another site.
 			continue
 		}
-		l.sitesKey = im.familiesAt(l.addressKey()).groupingKey()
+		l.sitesKey = im.familiesAt(l.addressKey()).groupingKey() // Only addresses with the same sites are grouped below.
 		pending = append(pending, l)
 	}
 	for _, listenGroup := range convert.Kinds(pending, sameKind) {
@@ -159,7 +159,7 @@ func (s *site) firstListenAt(key string) listen {
 // directives.
 func (im *importer) webListener(listens []listen) {
 	key := listens[0].addressKey()
-	f := im.familiesAt(key)
+	f := im.familiesAt(key) // IPv4 and IPv6 each have their own sites and default server.
 	l, comments, sites := im.mergeSites(f, key)
 	var servedListens []listen // The served sites' listen directives for these addresses.
 	for _, address := range listens {
@@ -198,13 +198,13 @@ func (im *importer) webListener(listens []listen) {
 			im.audit(s.server, s.proxyingLocations())
 		}
 	}
-	for _, s := range im.sitesByAddress[key] { // The listener does not serve the remaining sites of the address.
+	for _, s := range im.sitesByAddress[key] { // The remaining sites are refused by name, so only their names matter.
 		if !slices.Contains(servers, s.server) {
 			servers, s.refusedAt = append(servers, s.server), l.Bind[0]
 			im.auditNames(s.server)
 		}
 	}
-	im.noteOverlap(l, servers...)
+	im.noteBindOverlap(l, servers...)
 }
 
 // mergeSites returns one listener with the merged settings of the sites at an address, or nil if none of them can be imported. The
@@ -214,13 +214,13 @@ func (im *importer) mergeSites(f families, key string) (listener *configs.Listen
 	sites, defaults := f.all(), f.defaults()
 	for _, s := range sites {
 		if len(sites) > 1 {
-			s.names = im.readHostNames(s.server, f.rivalsOf(s))
+			s.names = im.readHostNames(s.server, f.regexpRivalsOf(s))
 		}
 		member := &listenerSite{site: s, routes: slices.Clone(s.routes)}
 		merged = append(merged, member)
 		siteListen := s.firstListenAt(key)
 		switch {
-		case s.staysInNginx || s.servesNothing():
+		case s.hasNoRoutes():
 			member.refused = true
 			continue
 		case !slices.Contains(defaults, s) && s.names.none():

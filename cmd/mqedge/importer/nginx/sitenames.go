@@ -25,7 +25,7 @@ func (n hostNames) all() []string {
 	return slices.Concat(n.exactOrLeading, n.trailingWildcards, n.expressions)
 }
 
-// readHostNames converts server_name. It adds a note about each name that mqedge cannot compare as nginx does. See rivalsOf.
+// readHostNames converts server_name. It adds a note about each name that mqedge cannot compare as nginx does. See regexpRivalsOf.
 func (im *importer) readHostNames(server *directive, rivals []*site) hostNames {
 	var n hostNames
 	for _, d := range server.named("server_name") {
@@ -55,9 +55,9 @@ func (im *importer) readHostNames(server *directive, rivals []*site) hostNames {
 	return n
 }
 
-// rivalsOf returns the sites that could lose requests to s, because mqedge's * patterns may match more than a regular expression in its
-// server_name. They are the default servers of its addresses, and later sites with a regular expression.
-func (f families) rivalsOf(s *site) (rivals []*site) {
+// regexpRivalsOf returns the sites that could lose requests to s, because mqedge's * patterns may match more than a regular expression in
+// its server_name. They are the default servers of its addresses, and later sites with a regular expression.
+func (f families) regexpRivalsOf(s *site) (rivals []*site) {
 	for _, sites := range [][]*site{f.ipv4, f.ipv6} {
 		if !s.hasExpression() || !slices.Contains(sites, s) {
 			continue
@@ -78,7 +78,6 @@ func (s *site) hasExpression() bool {
 	})
 }
 
-// hostExpression returns patterns for a regular expression.
 func (im *importer) hostExpression(d *directive, name string, rivals []*site) []string {
 	expression := name[1:]
 	if strings.ToLower(expression) != expression { // nginx ignores case if the expression has capitals.
@@ -92,7 +91,7 @@ func (im *importer) hostExpression(d *directive, name string, rivals []*site) []
 			convert.Quote(name))
 		return nil
 	case exact || rivals == nil:
-	case !slices.ContainsFunc(rivals, hasRules): // The rivals lose requests, but no client escapes an access rule.
+	case !slices.ContainsFunc(rivals, hasRules): // "Stricter" because the rivals lose requests. No client escapes an access rule.
 		im.noteStricter(d, "%s becomes %s, because mqedge supports only * wildcards, so this site also gets some names that went to another "+
 			"server", convert.Quote(name), convert.Quote(strings.Join(patterns, ", ")))
 	default:
@@ -148,7 +147,6 @@ func hostGroups(sites []*listenerSite) []hostGroup {
 	for len(lowPriority) > 0 && lowPriority[len(lowPriority)-1].site == sites[0] {
 		lowPriority = lowPriority[:len(lowPriority)-1]
 	}
-	// These patterns could capture the default server's names.
 	var patterns []string
 	for _, s := range sites[1:] {
 		patterns = slices.Concat(patterns, namesOf[s])
@@ -156,16 +154,17 @@ func hostGroups(sites []*listenerSite) []hostGroup {
 	for _, g := range lowPriority {
 		patterns = slices.Concat(patterns, g.hosts)
 	}
-	mayCaptureDefault := route.NewPatterns(patterns)
+	competingPatterns := route.NewPatterns(patterns)
 	// Group exact names and leading wildcards by site, most specific first.
 	var entries []convert.Entry[string]
 	siteByKey := map[string]*listenerSite{}
 	for _, s := range sites {
-		to := s.groupingKey()
+		to := s.groupingKey() // Only refused sites, which are interchangeable, share a key.
 		siteByKey[to] = s
 		for _, name := range namesOf[s] {
+			// Match cannot tell that two wildcards overlap, as *.example.com and mail.* do.
 			mayOverlapLowPriority := strings.HasPrefix(name, "*") && len(lowPriority) > 0
-			if isDefault := s == sites[0]; !isDefault || mayCaptureDefault.Match(name) || mayOverlapLowPriority {
+			if isDefault := s == sites[0]; !isDefault || competingPatterns.Match(name) || mayOverlapLowPriority {
 				entries = append(entries, convert.Entry[string]{Key: name, To: to})
 			}
 		}

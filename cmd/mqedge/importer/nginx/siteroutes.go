@@ -34,8 +34,7 @@ func (m *listenerSite) groupingKey() string {
 	return fmt.Sprintf("%p", m)
 }
 
-// setProtocolAndRoutes sets the protocol, the routes and the upstream of a listener. sites[0] is the default server. byFamily is empty
-// unless IPv4 and IPv6 clients need separate routes.
+// setProtocolAndRoutes takes sites[0] as the default server. byFamily is empty unless IPv4 and IPv6 clients need separate routes.
 func (im *importer) setProtocolAndRoutes(sites []*listenerSite, byFamily families, l *configs.Listener, comments map[string]string) {
 	l.Protocol = "http"
 	var mqttRoutes, grpcRoutes, httpRoutes int
@@ -71,7 +70,9 @@ func (im *importer) setProtocolAndRoutes(sites []*listenerSite, byFamily familie
 	switch {
 	case grpcRoutes > 0 && mqttRoutes+httpRoutes > 0:
 		l.Protocol = "auto"
-		im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return !r.isGRPC }), byFamily, l)
+		// Other requests must not fall through a gRPC location, so they are refused there. addGRPCRoutes then puts the routes for gRPC in front.
+		isHTTPOrMQTT := func(r webRoute) bool { return !r.isGRPC }
+		im.writeRoutes(refusingAllBut(sites, isHTTPOrMQTT), byFamily, l)
 		im.addGRPCRoutes(sites, byFamily, l)
 		return
 	case grpcRoutes > 0:
@@ -84,7 +85,6 @@ func (im *importer) setProtocolAndRoutes(sites []*listenerSite, byFamily familie
 	im.writeRoutes(sites, byFamily, l)
 }
 
-// proxyingRoutes returns the routes that lead to endpoints.
 func proxyingRoutes(sites []*listenerSite) (passing []*webRoute) {
 	for _, s := range sites {
 		for i, r := range s.routes {
@@ -106,14 +106,14 @@ func (im *importer) writeRoutes(sites []*listenerSite, byFamily families, l *con
 	}
 	im.hostRoutes(sites, l)
 	last := len(l.Routes) - 1
-	// Host needs no test: without l.Upstream, the last route is the default server's, which has no Host.
+	// Without l.Upstream, the last route is the default server's, so it matches every host.
 	endsByRefusingAll := last > 0 && l.Routes[last].Refuse && l.Routes[last].Paths() == nil && l.Upstream == ""
 	if endsByRefusingAll { // The refusals directly before it are redundant.
 		for last--; last >= 0 && l.Routes[last].Refuse; last-- {
 			l.Routes = slices.Delete(l.Routes, last, last+1)
 		}
 	}
-	convert.KeepWebSockets(l)
+	convert.KeepWebSockets(l) // Stops MQTT WebSockets from skipping a matching http route for a later broker.
 }
 
 // hostRoutes adds the routes of sites by their names. The first site gets all other requests.
@@ -169,17 +169,18 @@ func (im *importer) siteRoutes(s *listenerSite, hosts []string, l *configs.Liste
 			im.addLocationRoute(r, &served, l)
 		}
 		// Finally refuse the location's remaining requests, if a later route could wrongly serve them.
-		isCatchAll := r.paths == nil && (!r.isMQTT || l.Protocol == "mqtt_ws")
+		matchesWholeSite := r.paths == nil && (!r.isMQTT || l.Protocol == "mqtt_ws")
 		restricted := rules.allow != nil || needsCert || r.guard.host != ""
-		if isCatchAll && !restricted {
+		if matchesWholeSite && !restricted {
 			return
 		}
 		// A route for MQTT takes only WebSockets, so plain HTTP requests for its paths would fall through to another application.
 		otherAppFollows := r.isMQTT && l.Protocol == "auto" && slices.ContainsFunc(s.routes[i+1:], func(later webRoute) bool {
 			return later.pass != nil && !later.isMQTT && later.target != r.target
 		})
-		laterRulesMayBeWeaker := restricted && (rulesPerLocation || r.guard.certificate || r.guard.host != "")
-		if !isCatchAll && (otherAppFollows || laterRulesMayBeWeaker) {
+		laterRulesMayDiffer := rulesPerLocation || r.guard.certificate || r.guard.host != ""
+		refusedClientMayPassLater := restricted && laterRulesMayDiffer
+		if !matchesWholeSite && (otherAppFollows || refusedClientMayPassLater) {
 			l.Routes = append(l.Routes, refusing(match))
 		}
 	}
@@ -215,13 +216,13 @@ func (im *importer) addLocationRoute(r webRoute, newRoute *configs.Route, l *con
 			im.LoseCompression(l)
 		}
 		newRoute.StripPath, newRoute.AddPath, newRoute.RequestHeaders = r.stripPath, r.addPath, r.headers
-		switch isCatchAll := newRoute.Host == nil && r.paths == nil; {
-		case isCatchAll && convert.Unconditional(*newRoute) && r.headers == nil && r.addPath == "" && l.Protocol != "auto":
+		switch matchesAllHostsAndPaths := newRoute.Host == nil && r.paths == nil; {
+		case matchesAllHostsAndPaths && convert.Unconditional(*newRoute) && r.headers == nil && r.addPath == "" && l.Protocol != "auto":
 			l.Upstream = newRoute.Upstream
 			return
 		case l.Protocol == "auto" && r.isMQTT:
 			newRoute.Protocol = "mqtt_ws"
-		case l.Protocol == "auto" && isCatchAll:
+		case l.Protocol == "auto" && matchesAllHostsAndPaths:
 			newRoute.Protocol = "http"
 		}
 	}
@@ -239,7 +240,6 @@ func (im *importer) addLocationUpstream(r webRoute, l configs.Listener) string {
 	return im.addHTTPUpstream(r, &l)
 }
 
-// noteSite adds the notes about an imported site.
 func (im *importer) noteSite(s *site) {
 	if s.redirects {
 		im.noteRedirect(s.server)

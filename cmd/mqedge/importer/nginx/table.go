@@ -13,6 +13,7 @@ import (
 // table collects the entries of a map or geo by type, and turns them into choices: route conditions, each with its value.
 //
 // A note only informs. A risk means that mqedge could admit clients that nginx refuses, so servers that use the table are left out.
+// An inexactKey marks a route as too wide (whyWider) or case-sensitive (routeKey), and later becomes a note or a risk.
 type table struct {
 	*importer
 	routeKey string   // What a map's keys are compared with: source, port, sni, client_id or username.
@@ -106,7 +107,8 @@ func (t *table) readName(e *directive, name, to string, hostnames bool) {
 	domain, leadingDot := strings.CutPrefix(name, ".")
 	beginning, trailingWildcard := strings.CutSuffix(name, ".*")
 	plain := strings.TrimPrefix(name, "*.")
-	starIsLiteral := strings.Contains(plain, "*") || plain != name && !hostnames
+	starInClientIDOrUsername := strings.Contains(name, "*") && !hostnames && t.routeKey != "sni"
+	starInHostName := strings.Contains(plain, "*") || plain != name && !hostnames
 	switch {
 	case convert.Misencoded(name): // A client can send these bytes, but no route can match them.
 		t.skipWithRisk(e, "%s is not valid UTF-8", convert.Quote(name))
@@ -114,12 +116,12 @@ func (t *table) readName(e *directive, name, to string, hostnames bool) {
 		t.names = append(t.names, convert.Entry[string]{Key: domain, To: to}, convert.Entry[string]{Key: "*." + domain, To: to})
 	case hostnames && trailingWildcard && !strings.Contains(beginning, "*"):
 		t.trailingWildcards = append(t.trailingWildcards, convert.Entry[string]{Key: name, To: to})
-	case strings.Contains(name, "*") && !hostnames && t.routeKey != "sni":
-		t.literalStar(e, to)
+	case starInClientIDOrUsername:
+		t.reportLiteralStar(e, to)
 	case leadingDot && !hostnames && t.routeKey == "sni" && convert.IsHost(domain):
 		t.note(e, "this entry never matches a host name: a leading dot stands for subdomains only with `hostnames;` in the map")
 		t.names = append(t.names, convert.Entry[string]{Key: name, To: to})
-	case starIsLiteral:
+	case starInHostName: // This * is no wildcard either, but no real host name contains one.
 		t.note(e, "skipped, because nginx compares this entry literally, so no client matches it; `hostnames;` in the map would make * a "+
 			"wildcard")
 	case strings.ContainsFunc(name, convert.Control) || t.impossible(name):
@@ -129,8 +131,8 @@ func (t *table) readName(e *directive, name, to string, hostnames bool) {
 	}
 }
 
-// literalStar reports a client id or a user name with a *, which a route cannot match literally.
-func (t *table) literalStar(e *directive, to string) {
+// reportLiteralStar reports a client id or a user name with a *, which a route cannot match literally.
+func (t *table) reportLiteralStar(e *directive, to string) {
 	const text = "in nginx this * never matches as a wildcard, but in a route it would, so this entry is skipped, " +
 		"and a client with exactly this %s gets the next matching entry, or the default"
 	if t.leadsNowhere(to) { // The entry refuses its client, so skipping it may admit that client.
@@ -156,11 +158,11 @@ func (t *table) readExpression(e *directive, name, to string) {
 	switch {
 	case !exact:
 		inexact = append(inexact, inexactKey{from: e, whyWider: "mqedge supports only * wildcards, so this becomes " + listed})
-	case t.routeKey == "sni" && needsCapitals(patterns):
+	case t.routeKey == "sni" && lacksLowerCasePattern(patterns):
 		inexact = append(inexact, inexactKey{from: e, whyWider: "in nginx this never matches a name in lower case, but mqedge ignores " +
 			"the case of " + listed})
 	}
-	if last := len(t.expressions) - 1; last >= 0 && t.expressions[last].value == to {
+	if last := len(t.expressions) - 1; last >= 0 && t.expressions[last].value == to { // Merge neighbours with the same value.
 		patterns = append(patternsOf(t.routeKey, t.expressions[last].conditions), patterns...)
 		inexact = append(t.expressions[last].inexact, inexact...)
 		t.expressions = t.expressions[:last]
@@ -201,7 +203,7 @@ func (t *table) choices() []choice {
 	all = append(all, t.expressions...)
 	if t.emptyKey != nil && t.emptyKey.value != t.fallback.value {
 		// No route can match an absent name, but * matches every other name. So nginx's default becomes a route for *, and the entry
-		// for "" becomes the default.
+		// for "" becomes the default. A default that refuses is reported as a risk instead.
 		if defaultRefuses := t.fallback.value == ""; !defaultRefuses {
 			t.fallback.conditions = convert.TextRoute(t.routeKey, []string{"*"})
 			all = append(all, t.fallback)

@@ -87,7 +87,7 @@ func (im *importer) changePaths(r webRoute) (routes []webRoute, risk string) {
 	// Devices use one path, but a web site is of no use without the paths below its location.
 	directory := strings.TrimSuffix(r.pattern(), "/") + "/"
 	breaksWebSite := func(c configs.Route) bool {
-		coversDirectory := c.Path == nil || c.Path[0] == directory+"*" // A nil Path matches all paths.
+		coversDirectory := c.Path == nil || c.Path[0] == directory+"*" // A refusal has one pattern in Path, or nil for all paths.
 		return c.Refuse && !r.maybeMQTT && coversDirectory
 	}
 	if slices.ContainsFunc(changed, breaksWebSite) || !slices.ContainsFunc(changed, func(c configs.Route) bool { return !c.Refuse }) {
@@ -100,7 +100,7 @@ func (im *importer) changePaths(r webRoute) (routes []webRoute, risk string) {
 			im.NoteRefusedPaths(r.location.place(), w, c)
 		}
 		part.paths, part.stripPath, part.addPath = slices.Concat(c.Path, c.ExactPath), c.StripPath, c.AddPath
-		// In mqedge, "path: /a" also matches /a/b. That suits a prefix to strip, but any other path without a final * needs exact_path.
+		// In c.Path, /a means only /a, unless it is a prefix to strip. mqedge's "path: /a" would also match /a/b, so it needs exact_path.
 		hasFixedEnd := func(p string) bool { return !strings.HasSuffix(p, "*") }
 		needsExactPath := !c.StripPath && slices.ContainsFunc(c.Path, hasFixedEnd)
 		part.exact = c.ExactPath != nil || needsExactPath

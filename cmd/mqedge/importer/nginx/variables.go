@@ -32,8 +32,8 @@ func (c choice) withValueOf(entry, block *directive) choice {
 // definition is a map, geo or split_clients that sets a variable.
 type definition struct {
 	*directive
-	captured *directive // An entry whose regular expression takes over the variable, or nil.
-	results  map[availableVars]evaluation
+	shadowedBy *directive // A later map entry whose capture group shadows the variable, or nil.
+	results    map[availableVars]evaluation
 }
 
 // evaluation is the result of a definition on one kind of listener. For example, $ssl_server_name is empty on a listener without TLS.
@@ -50,7 +50,7 @@ const (
 
 var anyVariable = regexp.MustCompile(`\$(?:\{\w+\}|\w+)`)
 
-// readVariables indexes the map, geo and split_clients blocks by the variable that they define.
+// readVariables indexes the definitions by variable.
 func (im *importer) readVariables(block *directive) {
 	clear(im.variables)
 	for _, d := range block.block { // A later definition replaces an earlier one.
@@ -67,11 +67,11 @@ func (im *importer) readVariables(block *directive) {
 
 var namedGroup = regexp.MustCompile(`\(\?P?[<'](\w+)[>']`)
 
-// readCaptures finds the variables that are named like a group in the key of an entry. nginx then forgets their earlier definition.
+// readCaptures marks the variables that a map entry shadows: after a key such as ~(?<up>.+), nginx forgets an earlier definition of $up.
 func (im *importer) readCaptures(entry *directive) {
 	for _, group := range namedGroup.FindAllStringSubmatch(entry.name, -1) {
 		if d := im.variables[strings.ToLower(group[1])]; d != nil && d.order < entry.order && strings.HasPrefix(entry.name, "~") {
-			d.captured = entry
+			d.shadowedBy = entry
 		}
 	}
 }
@@ -122,8 +122,8 @@ func (im *importer) choices(text string, from *directive, vars availableVars, bu
 
 // evaluate caches the results of computeChoices, and detects cycles.
 func (im *importer) evaluate(d *definition, vars availableVars) (all []choice, why string) {
-	if d.captured != nil {
-		return nil, "its " + d.name + " never matches in nginx, because a capture group at " + im.Origin(d.captured.place()) +
+	if d.shadowedBy != nil {
+		return nil, "its " + d.name + " never matches in nginx, because a capture group at " + im.Origin(d.shadowedBy.place()) +
 			" has the name of its variable: if it should, rename the group"
 	}
 	result, known := d.results[vars]
@@ -135,7 +135,6 @@ func (im *importer) evaluate(d *definition, vars availableVars) (all []choice, w
 	return result.values, result.why
 }
 
-// computeChoices returns the values that a map, geo or split_clients sets.
 func (im *importer) computeChoices(d *directive, vars availableVars) (all []choice, why string) {
 	source := ""
 	if len(d.args) > 1 {
@@ -146,17 +145,18 @@ func (im *importer) computeChoices(d *directive, vars availableVars) (all []choi
 	}
 	t := table{importer: im, ipv4: plainIPv4 | mappedIPv4, fallback: choice{conditions: convert.AnyClient(), from: d}}
 	t.firstEntry = map[string]*directive{}
-	if source == "remote_addr" && !vars.proxy { // A PROXY header can carry a plain or an IPv4-mapped address.
+	// Keys can spell an IPv4 client as 10.0.0.1 or ::ffff:10.0.0.1. Without a PROXY header, only the socket's spelling can match.
+	if source == "remote_addr" && !vars.proxy {
 		t.ipv4 = vars.ipv4
 	}
-	rest, whyEmpty := vars.stripEmptyVariables(d.args[0])
-	sourceIsAlwaysEmpty := rest == "" && whyEmpty != ""
+	nonEmptyPart, emptyExplanation := vars.stripEmptyVariables(d.args[0])
+	sourceIsAlwaysEmpty := nonEmptyPart == "" && emptyExplanation != ""
 	switch {
 	case sourceIsAlwaysEmpty:
-		return im.valueForEmpty(d, whyEmpty)
+		return im.valueForEmpty(d, emptyExplanation)
 	case d.name == "split_clients":
 		return t.shares(d)
-	case d.name == "geo" && (len(d.args) == 1 || isAddress(source)):
+	case d.name == "geo" && (len(d.args) == 1 || isAddress(source)): // Without a source, geo reads the client's address.
 		t.readGeo(d)
 		return t.choices(), ""
 	case d.name == "geo":
@@ -255,7 +255,7 @@ func percent(text string) (configs.Percent, bool) {
 		return 0, false
 	}
 	whole, _ := convert.Number(m[1])
-	part, _ := convert.Number((m[2] + "00")[:2])
-	share := configs.Percent(whole*1000 + part*10)
+	hundredths, _ := convert.Number((m[2] + "00")[:2])
+	share := configs.Percent(whole*1000 + hundredths*10) // In thousandths of a percent.
 	return share, share <= convert.AllClients
 }
