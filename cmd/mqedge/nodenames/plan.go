@@ -68,8 +68,8 @@ func (p *Plan) Reported(address string) string {
 	return ""
 }
 
-// Addresses returns the addresses of each node by its name. Those of brokers whose node is not known are under "". A likely broker counts
-// only on a host with a confirmed one.
+// Addresses returns the addresses of each node by its name. Those of brokers whose node is not known are under "". A port that only looks
+// like a broker's, for example by its number, is included if [Evidence] confirms a broker on the same host.
 func (p *Plan) Addresses() map[string][]string {
 	all := make(map[string][]string)
 	for _, port := range p.topology.ports {
@@ -84,8 +84,8 @@ func (p *Plan) Addresses() map[string][]string {
 // Endpoints returns the node names to write into the file, by upstream and endpoint address. Names that the file already has are kept.
 // Each item of clusters lists addresses that were seen to form one cluster.
 //
-// With hash_strict, mqedge hashes on an endpoint's node name instead of its address, so new names would send clients to other brokers.
-// Such an upstream is skipped, unless its brokers are one cluster.
+// hash_strict pins each client to a broker by hashing on node names, or else on addresses. New names would send clients to other brokers,
+// which lack their sessions. So such an upstream is skipped, unless its brokers are one cluster, which shares sessions.
 func (p *Plan) Endpoints(clusters [][]string) (nodes map[string]map[string]string, skipped []string) {
 	nodes = make(map[string]map[string]string)
 	for _, u := range p.topology.upstreams {
@@ -108,9 +108,7 @@ func (p *Plan) Endpoints(clusters [][]string) (nodes map[string]map[string]strin
 	return nodes, skipped
 }
 
-// isWithin reports whether all ports of an upstream belong to the cluster that has these addresses. A port of an upstream in
-// [Evidence].Brokers must itself be among them, because a host can run a cluster's node beside an independent broker. For any other port,
-// such as one with TLS passthrough, another port of its node is enough.
+// isWithin reports whether all ports of an upstream are known to belong to the cluster that was seen at these addresses.
 func (p *Plan) isWithin(u *upstream, addresses []string) bool {
 	ports, nodes := make(map[*port]bool), make(map[*node]bool)
 	for _, address := range addresses {
@@ -118,6 +116,12 @@ func (p *Plan) isWithin(u *upstream, addresses []string) bool {
 			ports[port], nodes[port.node] = true, true
 		}
 	}
-	isOutside := func(port *port) bool { return !nodes[port.node] || port.inBrokerUpstream && !ports[port] }
-	return !u.config.Discovers() && !slices.ContainsFunc(u.ports, isOutside)
+	isOutside := func(port *port) bool {
+		if port.inBrokerUpstream { // It must have been seen itself, because a host can run an independent broker beside a cluster's node.
+			return !ports[port]
+		}
+		return !nodes[port.node] // For other ports, such as one with TLS passthrough, any port of the node is enough.
+	}
+	mayHaveUnlistedPorts := u.config.Discovers()
+	return !mayHaveUnlistedPorts && !slices.ContainsFunc(u.ports, isOutside)
 }

@@ -32,7 +32,7 @@ type topology struct {
 	ports     []*port
 
 	hostByName       map[string]*host   // By each name and IP address.
-	portsSuggestedBy map[string][]*port // By lower-case name, the ports that an operator could take that name to mean.
+	portsSuggestedBy map[string][]*port // The ports that each lower-case name could refer to. It rules out misleading node names.
 	taken            map[string]bool    // The node names in use.
 }
 
@@ -46,7 +46,7 @@ type upstream struct {
 type host struct {
 	index        int
 	ports        []*port
-	mayBeSeveral bool // It is a name with several addresses of one family.
+	mayBeSeveral bool // Its name has several IPv4 or several IPv6 addresses, so it may be several machines.
 }
 
 type port struct {
@@ -54,7 +54,7 @@ type port struct {
 	number           int
 	address          string // The first spelling.
 	role             role
-	inBrokerUpstream bool     // One of its upstreams is in [Evidence].Brokers.
+	inBrokerUpstream bool     // One of its upstreams is in [Evidence].Brokers. Unlike role, it is not raised by joinGroups.
 	servers          []string // The names of its endpoints, which an import takes from HAProxy's servers.
 	node             *node
 }
@@ -68,6 +68,7 @@ func newTopology(c *configs.Config, e Evidence) *topology {
 	for _, name := range slices.Sorted(maps.Keys(c.Upstreams)) {
 		t.upstreams = append(t.upstreams, &upstream{name: name, config: c.Upstreams[name], role: roles[name]})
 	}
+	// The highest role comes first, because a port takes the role of its first upstream.
 	slices.SortStableFunc(t.upstreams, func(a, b *upstream) int { return cmp.Compare(b.role, a.role) })
 	for _, u := range t.upstreams {
 		for _, endpoint := range u.config.Endpoints {
@@ -77,7 +78,7 @@ func newTopology(c *configs.Config, e Evidence) *topology {
 	return t
 }
 
-// guessRoles returns what the listeners suggest about each upstream.
+// guessRoles returns what the listeners suggest about each upstream. One that only gRPC uses keeps the zero value, hookServer.
 func guessRoles(c *configs.Config) map[string]role {
 	roles := make(map[string]role)
 	for _, l := range c.Listeners {
@@ -125,18 +126,22 @@ func (t *topology) addEndpoint(endpoint configs.Endpoint, r role, e Evidence) *p
 	return p
 }
 
+// addHost returns the existing host that has this name or one of its IP addresses, or else adds a host.
 func (t *topology) addHost(name string, ips []netip.Addr) *host {
 	v4 := len(slices.DeleteFunc(slices.Clone(ips), netip.Addr.Is6))
-	h := &host{index: len(t.hosts), mayBeSeveral: v4 > 1 || len(ips)-v4 > 1}
-	spellings := []string{convert.SameHost(name)}
-	if !h.mayBeSeveral {
+	mayBeSeveral := v4 > 1 || len(ips)-v4 > 1
+	canonicalName := convert.SameHost(name)
+	spellings := []string{canonicalName}
+	if !mayBeSeveral {
 		for _, ip := range ips {
 			spellings = append(spellings, ip.String())
 		}
 	}
+	var h *host
 	if i := slices.IndexFunc(spellings, func(spelling string) bool { return t.hostByName[spelling] != nil }); i >= 0 {
 		h = t.hostByName[spellings[i]]
 	} else {
+		h = &host{index: len(t.hosts), mayBeSeveral: mayBeSeveral}
 		t.hosts = append(t.hosts, h)
 	}
 	for _, spelling := range spellings {
