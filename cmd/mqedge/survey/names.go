@@ -33,8 +33,8 @@ func planNodesOffline(o Options, c *configs.Config) *nodenames.Plan {
 	return plan
 }
 
-// planNodes is planNodesOffline if o.Offline is set. Otherwise it asks EMQX and the DNS, takes only the given upstreams for brokers, and
-// sets [Port.Node] for their configured endpoints. It does not change c.
+// planNodes is like planNodesOffline, but asks EMQX and the DNS unless o.Offline is set. Only the given upstreams then count as brokers,
+// and it sets [Port.Node] for their configured endpoints. It does not change c.
 func planNodes(ctx context.Context, o Options, c *configs.Config, upstreams []brokerUpstream) *nodenames.Plan {
 	if o.Offline {
 		return planNodesOffline(o, c)
@@ -100,8 +100,10 @@ func reportNodes(say SayFunc, plan *nodenames.Plan) {
 
 // addNames adds the node names to each upstream's settings in all. An upstream that has no settings yet, such as one for TLS passthrough,
 // gets only the names.
+//
+// With hash_strict, node names decide which broker a client gets. So such an upstream gets new names only within a confirmed cluster.
 func addNames(say SayFunc, plan *nodenames.Plan, probed []brokerUpstream, all map[string]Settings) {
-	var clusters [][]string // Each confirmed cluster's addresses. There, new names may safely change the hash.
+	var clusters [][]string // Each confirmed cluster's addresses.
 	for _, u := range probed {
 		if all[u.name].OneCluster {
 			clusters = append(clusters, addressesOf(responding(u.ports)))

@@ -32,12 +32,16 @@ type target struct {
 	Login     Login
 }
 
-// Port is the result of probing one port of a node.
+// Port is the result of probing one port of a node. The outcomes are:
+//
+//   - IsBroker: it has responded in MQTT.
+//   - Failure: it is unreachable or, with IsOther, responds in another protocol.
+//   - Neither: its probe was skipped after a failed login.
 type Port struct {
 	Address      string
 	Failure      string // Why it does not respond as an MQTT broker, or "".
-	IsBroker     bool   // It has responded in MQTT. False without a Failure means that the probe was skipped: see [probeTargets].
-	IsOther      bool   // It has responded in another protocol.
+	IsBroker     bool
+	IsOther      bool
 	ExpectsProxy bool
 	NeedsLogin   bool   // It may need other credentials: the survey's login, which may be anonymous, has failed or was skipped.
 	LoginFailure string // Why NeedsLogin is set.
@@ -56,11 +60,11 @@ func AskNodes(ctx context.Context, addresses []string, login Login) []Port {
 	return probeTargets(ctx, targets)
 }
 
-// probeTargets finds out whether each target is a broker, and whether it accepts the target's credentials. The first probe is anonymous, so
-// that other servers do not get the password. EMQX does not count it as a login.
+// probeTargets has two steps. [Port.identify] finds out whether a target is a broker, with an anonymous CONNECT that reveals no password
+// and that EMQX does not count as a login. [Port.tryLogin] then really logs in, with the target's credentials or anonymously.
 //
 // A broker or fail2ban may ban our address after a few failed logins. So each set of credentials has a [probe.Gate], which skips further
-// logins at a host once one has failed there. Later probes of the returned ports use the same gates.
+// CONNECTs with them at a host once a login has failed there. Later probes of the returned ports use the same gates.
 func probeTargets(ctx context.Context, targets []target) []Port {
 	anonymous := new(probe.Gate)
 	gates := map[Login]*probe.Gate{{}: anonymous}
@@ -140,7 +144,7 @@ func (p *Port) newLogin() probe.Login {
 }
 
 // identify finds out how the port is reached, and whether it is a broker. For a WebSocket port, only tryLogin shows the latter.
-// Without a configured upstream, it tries with a PROXY header, and drops the header if the port responds only without it.
+// Without a configured upstream, it starts with a PROXY header.
 func (p *Port) identify(ctx context.Context, configured *configs.Upstream, anonymous *probe.Gate) {
 	const proxyProtocolV2 = 2
 	dialer, err := dial.Dialer{Proxy: proxyProtocolV2}, error(nil)
@@ -152,7 +156,7 @@ func (p *Port) identify(ctx context.Context, configured *configs.Upstream, anony
 		identity, err = probe.MQTT{Dialer: dialer, Gate: anonymous}.Identify(ctx, p.Address)
 	}
 	if _, mismatch := errors.AsType[*probe.ProxyMismatch](err); mismatch && configured == nil {
-		dialer, err = dial.Dialer{}, nil
+		dialer, err = dial.Dialer{}, nil // Identify has retried without the header, and its identity is valid.
 	}
 	p.IsOther = identity == probe.OtherServer
 	if err != nil {

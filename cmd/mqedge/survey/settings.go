@@ -20,8 +20,9 @@ type Settings struct {
 
 	LiveMove        *configs.LiveMove // If it is not nil, the upstream also gets move: live.
 	LiveMoveComment string
-	// DurableSessions means that the nodes behave as EMQX 5 with durable sessions, where any will delay can last minutes. The options
-	// under live_move add a will delay, so the upstream gets move: live without them: LiveMove is empty, but not nil.
+	// DurableSessions means that the nodes behave as EMQX 5 with durable sessions, which publishes delayed wills only every 10 minutes.
+	// A live_move section gives wills a delay, so that a move does not publish them. So the upstream gets move: live without that section:
+	// LiveMove is empty, but not nil.
 	DurableSessions bool
 
 	Nodes      map[string]string // The node names to write into the file, by endpoint address.
@@ -29,11 +30,13 @@ type Settings struct {
 	EMQXNames  map[string]string // What EMQX calls the nodes at these addresses. The file may have other names for them.
 	OneCluster bool              // The brokers were seen to deliver each other's messages.
 
-	retryLogin *Login // The login for [Options.AdviseRetry], or nil if the operator has nothing to correct.
+	// retryLogin is set if something that the operator can fix, such as a missing login, has prevented the delivery check.
+	// [Options.AdviseRetry] suggests another survey with it.
+	retryLogin *Login
 }
 
-// DeliveryComment returns the YAML comment for health.delivery. If the check is commented out, the text also covers the other suggested
-// keys around it, and "this one" means delivery.
+// DeliveryComment returns the YAML comment for health.delivery. Without Delivery.On, an import writes that key commented out, beside other
+// suggestions such as health.active, and this comment explains them all. In it, "this one" means delivery.
 func (s Settings) DeliveryComment() string {
 	if !s.Delivery.On {
 		return "These keys are recommended if the brokers are a cluster, this one for up to 30 nodes."
