@@ -75,17 +75,17 @@ func Unreported(s maintenance.Summary) string {
 }
 
 // Drained describes the result of a drain, once no edge reports a connection at its endpoints. Each line ends with a newline.
-// forecastGains was counted before the drain: the clients that could have moved live with other settings.
-func Drained(p maintenance.Progress, forecastGains maintenance.Gains) string {
+// couldMoveLive counts the clients that, as forecast before the drain, lacked only a setting such as live_move.grace to move live.
+func Drained(p maintenance.Progress, couldMoveLive maintenance.Gains) string {
 	s := p.Sum()
 	lines := []string{emptyEdges(p)}
 	if s.Evicted.Live+s.Evicted.Reconnect > 0 {
 		lines = append(lines, howClientsLeave(s.Evicted, "moved live", "had to reconnect"))
-		lines = append(lines, adviseReconnect(forecastGains)...)
+		lines = append(lines, adviseReconnect(couldMoveLive)...)
 	}
 	var tooOld []string
 	for _, e := range p.Edges {
-		countsClients := e.Run != 0 // Run identifies an edge's count of evicted clients.
+		countsClients := e.Run != 0 // Run is a random ID that an edge sends with its counts of evicted clients.
 		if countsClients && !e.NoticesLosses {
 			tooOld = append(tooOld, cmp.Or(e.Edge, "this edge"))
 		}
