@@ -34,14 +34,15 @@ func (c *checker) checkAutoListener(l *Listener, path string) {
 	if l.Protocol != "auto" {
 		return
 	}
+	// An upstream that gets several protocols is listed with one: grpc wins over all others, and http loses.
 	protocols := l.Protocols()
 	for i, r := range l.Routes {
-		p := protocols[r.Upstream]
-		mixesHTTP := r.Protocol == "http" && p != "http"
-		mixesGRPC := p == "grpc" && r.Protocol != "grpc"
+		upstreamProtocol := protocols[r.Upstream]
+		mixesHTTP := r.Protocol == "http" && upstreamProtocol != "http"
+		mixesGRPC := upstreamProtocol == "grpc" && r.Protocol != "grpc"
 		if r.Upstream != "" && (mixesHTTP || mixesGRPC) {
 			c.errorf(fmt.Sprintf("%s.routes[%d].upstream", path, i), "upstream %s also gets clients with protocol %s: "+
-				"use a separate upstream for each protocol", r.Upstream, p)
+				"use a separate upstream for each protocol", r.Upstream, upstreamProtocol)
 		}
 	}
 	if p := protocols[l.Upstream]; p == "grpc" {
@@ -51,9 +52,9 @@ func (c *checker) checkAutoListener(l *Listener, path string) {
 	c.checkWebSocketRoutes(l, protocols, path)
 }
 
-// checkWebSocketRoutes warns if a route on client_id or username precedes a route such as {path: /mqtt}, which seems meant for MQTT over
-// WebSocket but counts as HTTP. mqedge must choose between HTTP and MQTT before it reads CONNECT, so only one of the two routes can get
-// the WebSocket clients.
+// checkWebSocketRoutes warns of a route such as {path: /mqtt} that follows a route on client_id or username. It looks like a fallback for
+// MQTT over WebSocket, but a route with only a path defaults to HTTP. mqedge chooses between HTTP and MQTT before it reads CONNECT, so a
+// client whose id does not match cannot fall back to that route.
 func (c *checker) checkWebSocketRoutes(l *Listener, protocols map[string]string, path string) {
 	mqttPaths := map[string]bool{}
 	for i, r := range l.Routes {
