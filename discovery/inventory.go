@@ -13,7 +13,7 @@ import (
 // Inventory gives a pool the endpoints of all its sources. It outlives the sources: the report of one that a reload replaces stays in use
 // until its successor reports, so that a reload removes no endpoint that still exists. It is safe for concurrent use.
 //
-// The DNS and Kubernetes sources are called registries; see [SourceConfig].Registry.
+// The sources are gossip, through which hosts announce their own endpoints, and the two registries: DNS and Kubernetes.
 type Inventory struct {
 	pool *balancer.Pool
 
@@ -44,8 +44,9 @@ func NewInventory(pool *balancer.Pool, previous State) *Inventory {
 	return v
 }
 
-// Configure sets the endpoints of the configuration file, and the sources. sources must list every kind, even unused ones, so that their
-// old reports can be dropped. If an address occurs more than once, the file takes precedence, and then the sources in their order.
+// Configure sets the endpoints of the configuration file, and the sources. sources must also have an entry, with InUse false, for each
+// source that the upstream does not use, so that its old report is dropped. If an address occurs more than once, the file takes precedence,
+// and then the sources in their order.
 func (v *Inventory) Configure(static []balancer.Endpoint, sources []SourceConfig) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -93,7 +94,8 @@ func (v *Inventory) Absent() (all []AbsentEndpoint) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, e := range v.outsidePool() {
-		all = append(all, AbsentEndpoint{Endpoint: e, Status: v.explainAbsence(e)})
+		isUnready := e.Source != ""
+		all = append(all, AbsentEndpoint{Endpoint: e, Status: v.explainAbsence(e.Address, isUnready)})
 	}
 	return all
 }
@@ -105,8 +107,9 @@ func (v *Inventory) Status(address string) Status {
 	return v.status(address)
 }
 
-// MemberStatus is like [Inventory.Status] for an endpoint in the pool. Only registries count, because they know when the server itself is
-// about to end. An endpoint whose announcement was withdrawn keeps its clients while the file or another source has it.
+// MemberStatus is like [Inventory.Status] for an endpoint in the pool, but ignores gossip. The caller evicts the clients of a [Withdrawn]
+// endpoint. That is right if a registry says that the server is ending, but not if gossip merely stops announcing an endpoint that the file
+// or another source still has.
 func (v *Inventory) MemberStatus(address string) Status {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -165,7 +168,8 @@ func (v *Inventory) unready() (all []balancer.Endpoint) {
 	return all
 }
 
-// outsidePool is like [balancer.Pool.Absent], but also has the unready endpoints without connections. It needs v.mu.
+// outsidePool returns the removed endpoints that still have connections, and the unready endpoints. Only the unready ones have Source set.
+// It needs v.mu.
 func (v *Inventory) outsidePool() []balancer.EndpointStatus {
 	absent, members := v.pool.Absent(), v.pool.Members()
 	for _, e := range v.unready() {
@@ -183,7 +187,7 @@ func (v *Inventory) outsidePool() []balancer.EndpointStatus {
 	return absent
 }
 
-// status is [Inventory.Status] for callers that hold v.mu.
+// status needs v.mu.
 func (v *Inventory) status(address string) Status {
 	for _, source := range v.sources {
 		if status, known := v.reports[source.Name].Statuses[address]; known {
@@ -194,13 +198,13 @@ func (v *Inventory) status(address string) Status {
 }
 
 // explainAbsence returns the status of an endpoint outside the pool, even if no source has one. It needs v.mu.
-func (v *Inventory) explainAbsence(e balancer.EndpointStatus) Status {
-	if status := v.status(e.Address); status != (Status{}) {
+func (v *Inventory) explainAbsence(address string, isUnready bool) Status {
+	if status := v.status(address); status != (Status{}) {
 		return status
 	}
 	status := Status{Absence: "removed"}
-	// An endpoint that was unready before a reload or an upgrade has no status until gossip learns of it again, but it still exists.
-	if isUnready := e.Source != ""; isUnready { // outsidePool sets Source only for unready endpoints.
+	// After a reload or an upgrade, the gossip source carries unready endpoints over without their statuses. They still exist.
+	if isUnready {
 		status.Presence = Announced
 	}
 	return status
