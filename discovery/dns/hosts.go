@@ -87,7 +87,7 @@ func (h *hosts) addresses(name string) ([]netip.Addr, error) {
 	return ips, nil
 }
 
-// watchUntil calls onLate after each late response, until end delivers the result of [Source.wait], which it returns.
+// watchUntil calls onLate after each late response, until end delivers the result of [Source.awaitNextQuery], which it returns.
 func (h *hosts) watchUntil(end <-chan bool, onLate func()) (queryIsDue bool) {
 	for {
 		select {

@@ -94,15 +94,16 @@ func New(o Options) (*Source, error) {
 	return s, nil
 }
 
-// Run implements [discovery.Source]. It never reports an empty list, so that a DNS outage cannot empty the upstream. The previous IPv4
-// endpoints stay until a query for IPv4 addresses is answered, and likewise for IPv6. The intervals vary by 10 %, so that edges do not all
-// query at once.
+// Run implements [discovery.Source]. Each round queries the SRV records, looks up the addresses of their targets, and reports any change.
+// Type A is treated as one SRV record whose target is Options.Name. Run never reports an empty list, so that a DNS outage cannot empty
+// the upstream.
 func (s *Source) Run(ctx context.Context, previous discovery.Report, update func(discovery.Report)) {
 	if !previous.IsFor(s.o.Name) {
 		previous = discovery.Report{}
 	}
-	var current []balancer.Endpoint
-	var failure error // The error of the latest query.
+	var current []balancer.Endpoint // What this Run has last reported.
+	var lastErr error
+	// targets caches each target's addresses. The previous IPv4 addresses stay until an IPv4 query is answered, and likewise for IPv6.
 	targets := newHosts(s.resolver.LookupNetIP, s.o.Name, previous.Ready)
 	defer targets.keepOnly(nil) // End all lookups.
 	report := func(next []balancer.Endpoint, err error) {
@@ -110,8 +111,8 @@ func (s *Source) Run(ctx context.Context, previous discovery.Report, update func
 		if len(next) > 0 {
 			current = next
 		}
-		s.log(len(current), failure, err)
-		failure = s.queryFailure.Set(err)
+		s.log(len(current), lastErr, err)
+		lastErr = s.queryFailure.Set(err)
 		if changed {
 			update(discovery.Report{Query: s.o.Name, Ready: slices.Clone(current)})
 		}
@@ -130,22 +131,23 @@ func (s *Source) Run(ctx context.Context, previous discovery.Report, update func
 			report(s.endpoints(records, targets))
 		}
 		publish()
-		wait := s.o.Interval
+		interval := s.o.Interval
 		if len(current) == 0 {
-			wait = retry
+			interval = retry
 			retry = min(2*retry, s.o.Interval)
 		}
+		// Until the next round, publish again whenever a slow address lookup finishes in the background.
 		due := make(chan bool, 1)
-		go func() { due <- s.wait(ctx, minPause+time.Duration(len(records))*pausePerTarget, wait) }()
+		go func() { due <- s.awaitNextQuery(ctx, minPause+time.Duration(len(records))*pausePerTarget, interval) }()
 		if !targets.watchUntil(due, publish) {
 			return
 		}
 	}
 }
 
-// wait blocks until the next query is due, which is normally after about the interval. If no endpoint works, the query is due as soon as
-// the pause is over. wait returns false if ctx has ended.
-func (s *Source) wait(ctx context.Context, pause, interval time.Duration) bool {
+// awaitNextQuery sleeps for the interval ±10 %, so that edges do not all query at once. If no endpoint works, it returns as soon as the
+// pause is over. It returns false if ctx has ended.
+func (s *Source) awaitNextQuery(ctx context.Context, pause, interval time.Duration) bool {
 	due := time.After(interval*9/10 + rand.N(interval/5+1))
 	var paused <-chan time.Time
 	var failures <-chan struct{}

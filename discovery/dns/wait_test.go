@@ -19,7 +19,7 @@ func TestFailuresHastenQueriesOnlyWhileNoEndpointWorksAndNotBelowThePause(t *tes
 		s := Source{o: Options{Pool: pool}}
 		waited := func() time.Duration {
 			began := time.Now()
-			s.wait(t.Context(), minPause, time.Hour)
+			s.awaitNextQuery(t.Context(), minPause, time.Hour)
 			return time.Since(began)
 		}
 		fail(0)
