@@ -18,6 +18,9 @@ const (
 // catalog holds the gossip members that this node (the local member) knows, and their sets. A set is all endpoints that one member, its
 // origin, announces, with a sequence number as its version. Every start of a process creates a new member, so several members may have had
 // the same address. Node.mu guards the catalog.
+//
+// A member's Alive flag mirrors the memberlist library, which can lag. Its Left flag means that it is not expected back: it has announced
+// its exit (set.left), or another process has taken its address. So both flags can be true for a while.
 type catalog struct {
 	own          ownSet
 	ownAddr      netip.AddrPort
@@ -64,14 +67,14 @@ func (c *catalog) memberJoined(name string, addr netip.AddrPort, now time.Time) 
 		s := c.sets[name]
 		saidItLeft := s != nil && s.left
 		m.Alive, m.Since = true, now
-		m.Left = isStale || saidItLeft // Alive only mirrors memberlist, which may be out of date.
-		m.cameBack = m.wasGone
+		m.Left = isStale || saidItLeft
+		m.cameBack = m.wasGone // Used to detect members behind NAT, which keep dropping out and rejoining.
 		c.aliveCount++
 	}
 	m.Addr, m.Unconfirmed = addr, false
 	c.markDirty(c.sets[name])
 	if m.Foreign {
-		return // It seems to be on another host's loopback, so it must not displace a local member with the same address.
+		return // It advertises a loopback address but seems to run on another host, so it must not displace a local member at that address.
 	}
 	if previous := c.members[owner]; owner != name && previous != nil && !previous.Alive {
 		previous.Left = true // Another process has its address now.
@@ -108,13 +111,13 @@ func (c *catalog) memberGone(name string, now time.Time) {
 	}
 }
 
-// isAddressTaken reports whether another process now has the address of a member.
+// isAddressTaken reports whether another running process has the address of a member.
 func (c *catalog) isAddressTaken(m *Member) bool {
 	owner := c.ownerOf[m.Addr]
 	return m.Addr == c.ownAddr || owner != m.Name && c.alive(owner)
 }
 
-// wasReplaced is like isAddressTaken, but stays true after the other process has ended too.
+// wasReplaced reports whether another process, running or not, has taken the address of a member.
 func (c *catalog) wasReplaced(m *Member) bool {
 	return c.isAddressTaken(m) || !m.Alive && startSuffix(c.ownerOf[m.Addr]) > startSuffix(m.Name)
 }
@@ -124,8 +127,8 @@ func (c *catalog) alive(name string) bool {
 	return m != nil && m.Alive
 }
 
-// isSuperseded reports whether another process has taken the address of the set's origin and published its own set. That process must be
-// alive or have left. An address has one process at a time, so s is then obsolete, however its origin ended.
+// isSuperseded reports whether a successor at the address of s's origin has published its own set. An address has one process at a time, so
+// s is then obsolete. A successor that has crashed does not count.
 func (c *catalog) isSuperseded(s *set) bool {
 	m := c.members[s.origin]
 	if m == nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// KindForgotten is the kind of the shared records that `mqedge forget` writes. Each says that a dead gossip member is gone for good.
+// KindForgotten is the kind of the shared records that `mqedge forget` writes. Each says that a gossip member is gone for good.
+// Such a member has either left gracefully, or is dead, which `mqedge members` shows as "silent".
 //
 // Each start of a process creates a new member, whose name is its host plus its start time. A record's key is the member's address and
 // host, and its value is the name. It also covers earlier processes with the same key, because a member that was offline may know only
@@ -32,7 +33,8 @@ type forgottenMembers struct {
 }
 
 // Forget sets [Member].Forgotten throughout the cluster, and returns the members concerned. The selector is a host, a full name, or an
-// address with or without its port. It may match several members, such as the edge and the agent of one host; live ones are skipped.
+// address with or without its port. It may match several members, such as the edge and the agent of one host. Live ones are skipped, and
+// Forget fails if that leaves no dead one.
 func (n *Node) Forget(selector string, now time.Time) ([]Member, error) {
 	gone, err := selectGone(n.Members(), selector)
 	if err != nil {
@@ -55,30 +57,31 @@ func (n *Node) Forget(selector string, now time.Time) ([]Member, error) {
 // selectGone returns the members to forget: the latest matching process for each host and address. It includes members that left
 // gracefully, because a member that was offline at the time considers them dead.
 func selectGone(members []Member, selector string) (gone []Member, _ error) {
-	var alive *Member
-	seen := make(map[string]bool)
+	var liveMatch *Member
+	seenKeys := make(map[string]bool)
 	for _, m := range slices.Backward(members) { // Names sort by host and start time, so each host's latest process comes first.
 		key := forgottenKey(m.Name, m.Addr)
 		switch {
 		case !m.matches(selector):
 			continue
 		case m.Alive:
-			alive = &m
-		case m.Unconfirmed && !m.Forgotten:
+			liveMatch = &m
+		case m.Unconfirmed && !m.Forgotten: // It was alive before this process started.
 			return nil, fmt.Errorf("this process has just started, and gossip member %s may be alive: try again in %v", m.Host, confirmTimeout)
-		case !seen[key]:
+		case !seenKeys[key]:
 			gone = append(gone, m)
 		}
-		seen[key] = true
+		seenKeys[key] = true
 	}
-	if alive != nil { // Forgetting a live member must fail, even if an earlier process of it has left and also matches.
+	if liveMatch != nil { // Matches that have left may be earlier processes of the live member. Forgetting only those would feign success.
 		gone = slices.DeleteFunc(gone, func(m Member) bool { return m.Left })
 	}
 	switch {
 	case len(gone) > 0:
 		return gone, nil
-	case alive != nil:
-		return nil, fmt.Errorf("gossip member %s (%s) is alive: only a member that mqedge members lists as silent can be forgotten", alive.Host, alive.Addr)
+	case liveMatch != nil:
+		return nil, fmt.Errorf("gossip member %s (%s) is alive: only a member that mqedge members lists as silent can be forgotten",
+			liveMatch.Host, liveMatch.Addr)
 	}
 	return nil, fmt.Errorf("%w %.80q: see mqedge members, and give the command to an edge or agent that lists it", ErrUnknownMember, selector)
 }
@@ -111,9 +114,8 @@ func (f *forgottenMembers) unforget(name string, addr netip.AddrPort, now time.T
 }
 
 // joinsOnlyForgotten reports whether all other addresses in gossip.join belong to forgotten members, so that being alone is no failure.
-// A process that knows no members cannot tell whether there are others, so the result is then false. The exception is a process that is
-// in gossip.join itself, where the others would find it.
 func (ms *membership) joinsOnlyForgotten(joinAddrs []netip.AddrPort, now time.Time) bool {
+	// There may be unknown members if this process knows none, and they cannot find it through gossip.join either.
 	mayMissOthers := len(ms.catalog.members) == 0 && !slices.Contains(joinAddrs, ms.catalog.ownAddr)
 	if len(joinAddrs) == 0 || mayMissOthers {
 		return false

@@ -11,11 +11,10 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// membership handles the arrival and departure of gossip members: it updates the catalog and logs the changes. It also lists the members
-// for callers. Node.mu guards it.
+// membership records the arrival and departure of gossip members in the catalog, and lists the members. Node.mu guards it.
 type membership struct {
-	catalog   *catalog
-	contacts  *contacts
+	catalog   *catalog  // The members, and the set of endpoints that each announces.
+	contacts  *contacts // Which advertised IP addresses have responded.
 	forgotten *forgottenMembers
 	schedule  *schedule
 	log       *slog.Logger
@@ -78,7 +77,8 @@ func (ms *membership) membersChanged(now time.Time) {
 	ms.schedule.noteChange(now, batchInterval)
 }
 
-// list returns copies of all members, as described at [Node.Members].
+// list returns copies of all members, this one first. Each is in one state: Alive, Left (which includes Replaced), Unconfirmed, or dead
+// (none of these). Any but a live one may also be Forgotten.
 func (ms *membership) list(now time.Time) []Member {
 	c := ms.catalog
 	members := make([]Member, 0, len(c.members)+1)
@@ -86,20 +86,19 @@ func (ms *membership) list(now time.Time) []Member {
 		listed := *m
 		listed.Unconfirmed = ms.isUnconfirmed(m, now)
 		listed.Replaced = c.wasReplaced(m)
-		if listed.Replaced { // memberlist may list it as alive for some more seconds.
-			listed.Alive, listed.Left = false, true
-		}
-		listed.Left = listed.Left && !listed.Alive // A member may announce that it leaves before memberlist reports it gone.
+		listed.Alive = m.Alive && !listed.Replaced          // memberlist may list a replaced member as alive for some more seconds.
+		listed.Left = listed.Replaced || m.Left && !m.Alive // A leaving member counts as alive until memberlist reports it gone.
 		listed.Forgotten = !listed.Alive && ms.forgotten.covers(m.Name, m.Addr, now)
-		// A member behind NAT rejoins through its own connections, although its advertised address never responds.
+		// NeverResponded flags a member behind NAT: probes cannot reach it, so it is declared dead, but it comes back by connecting to us.
 		listed.NeverResponded = m.cameBack && !ms.contacts.with(m.Addr.Addr()).works
-		if s := c.sets[m.Name]; s != nil {
-			listed.Announces = len(s.announcements) > 0
+		if announced := c.sets[m.Name]; announced != nil {
+			listed.Announces = len(announced.announcements) > 0
 		}
 		members = append(members, listed)
 	}
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
-	self := Member{Name: c.own.origin, Addr: c.ownAddr, Alive: true, Self: true, Since: ms.createdAt, Announces: len(c.own.announcements) > 0}
+	ownName := c.own.origin
+	self := Member{Name: ownName, Addr: c.ownAddr, Alive: true, Self: true, Since: ms.createdAt, Announces: len(c.own.announcements) > 0}
 	members = slices.Insert(members, 0, self)
 	for i := range members {
 		members[i].Host, _, _ = cutName(members[i].Name)

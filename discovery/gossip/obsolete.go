@@ -2,33 +2,33 @@ package gossip
 
 import "time"
 
-// reportObsoleteSets tells a process that has restarted after a crash that its predecessor's set is obsolete. A set is all endpoints that
-// one gossip member announces.
+// reportObsoleteSets tells a restarted gossip member to drop its crashed predecessor's set. A set is all endpoints that one member, its
+// origin, announces. Call it before the catalog drops such sets.
 //
-// The new process receives its predecessor's set like that of any dead member. A set does not contain its member's address, so only the
-// members that knew the crashed process can tell that it was replaced. The new process would keep endpoints that are no longer in its
-// configuration for as long as they work, although the other members have stopped using them.
-//
-// So the new process is sent an empty next version of that set, which its state exchanges pass on to members that joined after the crash.
-// Call reportObsoleteSets before the catalog drops the set.
+// Suppose that member A crashes, and restarts as member B at the same address, with fewer endpoints. Gossip gives B the set of A. A set has
+// no member address, so B cannot tell that it has replaced A, and would keep using A's endpoints. This process, a third member, knew A's
+// address. So it sends B an empty next version of A's set, which B passes on to members that joined after the crash.
 func (sp *spreader) reportObsoleteSets(now time.Time) {
 	for _, s := range sp.catalog.sets {
 		successor := sp.catalog.successorToNotify(s)
 		if successor == "" {
 			continue
 		}
-		const originHasLeft = false
-		age := min(sp.catalog.age(s, now), sp.catalog.maxAge(originHasLeft)) // The receiver would ignore an older set.
-		empty := wireSet{origin: s.origin, seq: s.seq + 1, age: age}
+		empty := wireSet{origin: s.origin, seq: s.seq + 1}
+		empty.age = min(sp.catalog.age(s, now), sp.catalog.maxAge(empty.left)) // The receiver would ignore a set beyond the maximum age.
 		message := encodeSets([]wireSet{empty})
 		sp.outbox.enqueue(send{to: successor, encode: func() [][]byte { return [][]byte{message} }})
 	}
 }
 
 // successorToNotify returns the live member that has taken the address of the set's dead origin, if it does not announce all endpoints of
-// the set. Otherwise, or if that address is on another host's loopback (Foreign), it returns "".
+// the set. Otherwise it returns "".
 func (c *catalog) successorToNotify(s *set) string {
-	if c.alive(s.origin) || !c.isSuperseded(s) || c.members[s.origin].Foreign {
+	originWasReplaced := !c.alive(s.origin) && c.isSuperseded(s)
+	if !originWasReplaced {
+		return ""
+	}
+	if c.members[s.origin].Foreign { // It had another host's loopback address, so the member at that address here is not its successor.
 		return ""
 	}
 	successor := c.ownerOf[c.members[s.origin].Addr]

@@ -26,14 +26,13 @@ func (n *Node) relayRecords(now time.Time) {
 // wireForm returns the wire records that represent a record in messages and in the gossip state file. Both results are nil if there is
 // nothing to send.
 //
-// A record has two times: it applies until r.Until, and is remembered until r.Remembered, so that an older version cannot come back. A wire
-// record has only one time to live, which older versions of mqedge read as the end of the record. So the second time travels in a second
-// wire record, the shadow. For example, a record that applies for an hour and is remembered for a day becomes a primary that lives for an
-// hour, and a shadow that lives for a day.
+// Each write of a record has a version, the pair (Stamp, Owner), and the highest version wins. A record applies until r.Until, and is
+// remembered until r.Remembered, so that a lower version cannot come back. A wire record has only one time to live (TTL), which older
+// versions of mqedge read as Until. So Remembered travels in a second wire record, the shadow. The first one is the primary.
 //
-// The shadow is a deletion whose version comes immediately before the record's version. It therefore defeats every older version that the
-// record replaced, but never the record itself, which other members may have prolonged. A deletion with a later version would end those
-// members' copies of the record. A deletion with the same version would prolong the record in older versions of mqedge.
+// The shadow is a deletion with a version just below the record's, so it defeats all lower versions but not the record. With a higher
+// version, it would delete copies that other members have prolonged. With an equal version, older versions of mqedge would merge it
+// with the record and keep the longer TTL.
 func wireForm(r records.Record, now time.Time) (primary, shadow *wireRecord) {
 	remembered := min(r.Remembered.Sub(now), records.MaxSharedLifetime)
 	if r.Local || remembered < time.Millisecond {
@@ -85,10 +84,12 @@ func toWireRecords(list []records.Record, now time.Time, withSecrets bool) []wir
 		if primary != nil {
 			wireRecords = append(wireRecords, *primary)
 		}
-		if shadow == nil || primary != nil && spareSlots <= 0 {
-			continue
-		}
-		if wireRecords = append(wireRecords, *shadow); primary != nil {
+		switch {
+		case shadow == nil:
+		case primary == nil: // The shadow takes the record's own slot.
+			wireRecords = append(wireRecords, *shadow)
+		case spareSlots > 0:
+			wireRecords = append(wireRecords, *shadow)
 			spareSlots--
 		}
 	}
