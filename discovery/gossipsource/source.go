@@ -21,6 +21,10 @@ import (
 const learnTime = 10 * time.Second
 
 // Source reports the endpoints that gossip members announce for a service. Its gossip.Node is the local member, not an EMQX node.
+//
+// A reload or an upgrade must not empty the pool. So a new Source repeats the previous source's endpoints until gossip knows an endpoint of
+// the service. A new gossip.Node (KeepKnown) learns endpoints gradually, so the previous ones then stay longer, as inherited endpoints:
+// each until it is announced again, or until learnTime is over and a discovered endpoint is ready.
 type Source struct {
 	options    Options
 	clones     clones // Detects an EMQX node name that several hosts announce.
@@ -41,7 +45,7 @@ type Source struct {
 type Settings struct {
 	Member    string // The unique name of the gossip.Node.
 	Service   string
-	SendProxy string // as in the configuration: off, v1 or v2
+	SendProxy string // One of off, v1 and v2.
 }
 
 type Options struct {
@@ -53,8 +57,7 @@ type Options struct {
 	Prober balancer.Prober
 	// Reported is called after each update. It must not block.
 	Reported func()
-	// KeepKnown is set when Node takes the place of another one. The previous endpoints of Service then stay until Node
-	// has had the time to learn of them.
+	// KeepKnown is set when Node replaces another gossip.Node; see [Source].
 	KeepKnown bool
 	Log       *slog.Logger
 }
@@ -98,7 +101,7 @@ func (s *Source) update(endpoints []gossip.Endpoint) {
 		endpoints[i] = announce.Interpret(endpoints[i]) // Fill in the name, the EMQX node and the container's state from Facts.
 	}
 	before := s.apply(endpoints)
-	s.logWithdrawals(before, endpoints)
+	s.logWithdrawalsAndReturns(before, endpoints)
 	s.options.Reported()
 	s.warnOfProxyMismatches(endpoints)
 }
@@ -118,29 +121,28 @@ func (s *Source) apply(endpoints []gossip.Endpoint) (before map[string]gossip.En
 			s.noteOutage(ep)
 		}
 	}
-	inherited := discovery.Report{Ready: without(s.inherited.Ready, announced), Unready: without(s.inherited.Unready, announced)}
-	// Nothing changes until gossip knows an endpoint, because s.discovered starts empty. So s.latestReport keeps the previous source's
-	// endpoints until then.
+	inherited := discovery.Report{Ready: unannounced(s.inherited.Ready, announced), Unready: unannounced(s.inherited.Unready, announced)}
+	// s.discovered starts empty, so this is false until gossip knows an endpoint.
 	changed := !discovered.HasSameEndpoints(s.discovered) || !inherited.HasSameEndpoints(s.inherited)
 	if changed {
 		s.discovered, s.inherited = discovered, inherited
-		s.replaceEndpoints()
+		s.dropInheritedIfDue()
+		s.rebuildReport()
 	}
 	s.sendReport(s.latestReport)
 	before, s.announced = s.announced, announced
 	return before
 }
 
-// without returns the endpoints that are not announced, in a new slice.
-func without(endpoints []balancer.Endpoint, announced map[string]gossip.Endpoint) []balancer.Endpoint {
+func unannounced(endpoints []balancer.Endpoint, announced map[string]gossip.Endpoint) []balancer.Endpoint {
 	return slices.DeleteFunc(slices.Clone(endpoints), func(e balancer.Endpoint) bool {
 		_, isAnnounced := announced[e.Addr]
 		return isAnnounced
 	})
 }
 
-// statusOf returns an endpoint's status. Absence and Failing are ignored while the endpoint is in the pool, so the default case may set
-// them for every healthy endpoint. A healthy endpoint is absent only if gossip holds it back for flapping.
+// statusOf returns an endpoint's status. Absence and Failing give the explanation to show if the endpoint is missing from the pool.
+// Otherwise they have no effect.
 func statusOf(ep gossip.Endpoint) discovery.Status {
 	status := discovery.Status{Presence: discovery.Announced}
 	switch {
@@ -150,7 +152,7 @@ func statusOf(ep gossip.Endpoint) discovery.Status {
 		status.Absence = cmp.Or(ep.Impaired, "its agent reports that it is draining")
 	case ep.Health == gossip.Down:
 		status.Absence, status.Failing = "its agent reports that it is down", true
-	default:
+	default: // A healthy endpoint can be missing only because it flaps.
 		status.Absence, status.Failing = "held back, because it was announced and withdrawn too often", true
 	}
 	return status
@@ -165,7 +167,7 @@ func (s *Source) noteOutage(ep gossip.Endpoint) {
 	}
 }
 
-// expireInherited waits for learnUntil, and then drops the inherited endpoints, which nobody has announced in time.
+// expireInherited drops the inherited endpoints at learnUntil. If no discovered endpoint is ready by then, apply drops them later.
 func (s *Source) expireInherited(ctx context.Context) {
 	if !beat.Sleep(ctx, time.Until(s.learnUntil)) {
 		return
@@ -173,24 +175,28 @@ func (s *Source) expireInherited(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.discovered.Ready) > 0 {
-		s.replaceEndpoints()
+		s.dropInheritedIfDue()
+		s.rebuildReport()
 		s.sendReport(s.latestReport)
 	}
 }
 
-// replaceEndpoints puts the discovered and the inherited endpoints into s.latestReport. Inherited ones outlast learnTime while no other is
-// ready, because losing contact with the agents must not empty a pool. It needs s.mu.
-func (s *Source) replaceEndpoints() {
+// dropInheritedIfDue keeps the inherited endpoints while no other is ready, because losing contact with the agents must not empty a pool.
+// It needs s.mu.
+func (s *Source) dropInheritedIfDue() {
 	if len(s.discovered.Ready) > 0 && !time.Now().Before(s.learnUntil) {
 		s.inherited = discovery.Report{}
 	}
+}
+
+// rebuildReport puts the discovered and the inherited endpoints into s.latestReport. It needs s.mu.
+func (s *Source) rebuildReport() {
 	s.latestReport.Query = s.options.Service
 	s.latestReport.Ready = discovery.Merge(s.discovered.Ready, s.inherited.Ready)
 	s.latestReport.Unready = discovery.Merge(s.discovered.Unready, s.inherited.Unready)
 }
 
-// logWithdrawals logs the endpoints that were withdrawn or are back.
-func (s *Source) logWithdrawals(before map[string]gossip.Endpoint, endpoints []gossip.Endpoint) {
+func (s *Source) logWithdrawalsAndReturns(before map[string]gossip.Endpoint, endpoints []gossip.Endpoint) {
 	o, pool := &s.options, s.options.Pool
 	members := pool.Members()
 	for _, ep := range endpoints {
