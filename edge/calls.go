@@ -65,25 +65,30 @@ func (g *generation) hookStates() map[string]json.RawMessage {
 	return states
 }
 
+// useCalls adds the component that relays the calls of a gRPC upstream.
 func (up *upstreamPlan) useCalls() (err error) {
 	if up.g.protocols[up.name] != string(proxy.GRPC) {
 		return nil
 	}
 	u := up.config
+	handlesHooks := u.ExHook != nil
 	var inherited json.RawMessage
 	up.calls, err = component.Use(up.plan, component.Spec[*calls]{
-		Name: up.component("calls"), Settings: u.ExHook != nil,
-		State: component.Carry(&inherited, (*calls).state, "upstreams", up.name, "hooks"),
-		Open:  func(*calls) (*calls, error) { return &calls{handlesHooks: u.ExHook != nil}, nil },
+		Name:     up.component("calls"),
+		Settings: handlesHooks, // If this value changes, a reload replaces the component.
+		State:    component.Carry(&inherited, (*calls).state, "upstreams", up.name, "hooks"),
+		Open:     func(*calls) (*calls, error) { return &calls{handlesHooks: handlesHooks}, nil },
 		Configure: func(c *calls) {
 			s := callSettings(u, up.relay, up.dialer)
 			if c.carrier != nil {
 				c.carrier.Configure(s)
 				return
 			}
+			// After an upgrade, notifications (hook calls acknowledged early) wait for the previous process's older ones.
+			hold := up.incoming.holdNotifications(up.name, c, inherited)
 			c.carrier = carrier.New(up.relay, up.g.nextCallLoop, exhook.Options{
-				Name: up.name, Pool: up.pool, Logger: up.log, State: inherited, Settings: s, Observed: up.hookGate.Wake,
-				HoldNotifications: up.incoming.holdNotifications(up.name, c, inherited),
+				Name: up.name, Pool: up.pool, Logger: up.log, State: inherited, Settings: s, HoldNotifications: hold,
+				Observed: up.hookGate.Wake, // When an EMQX node loses or regains its hooks, reconsider sending it clients.
 			})
 			up.g.nextCallLoop++
 		},
@@ -93,12 +98,11 @@ func (up *upstreamPlan) useCalls() (err error) {
 	return err
 }
 
-// callSettings translates the configuration of an upstream.
 func callSettings(u *configs.Upstream, r *relay.Relay, d dial.Dialer) exhook.Settings {
 	d.TCP = callTCPOptions(u.TCP)
 	s := exhook.Settings{
 		TLS: d.TLS != nil, Authority: d.AuthorityOf, HashHeader: u.HashMetadata, Retries: u.Tries - 1,
-		Calls: d.Calls, // Added headers and a path prefix.
+		Calls: d.Calls, // Rewrites the headers and path of outgoing calls.
 		Dial:  func(ctx context.Context, addr string) (net.Conn, error) { return d.DialHTTP2(ctx, r, addr) },
 	}
 	if u.Tries == 0 { // The call may try every endpoint.

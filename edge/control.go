@@ -23,7 +23,7 @@ import (
 // the admin client.
 const containerStartsWithin = 3 * time.Second
 
-// control passes the commands of the admin server to the parts that carry them out. It implements [admin.Control].
+// control implements [admin.Control], the commands of the admin server.
 type control struct {
 	current     *currentGeneration
 	maintenance *maintenance.Coordinator
@@ -129,7 +129,7 @@ func (c *control) KickGroup(ctx context.Context, f group.Filter, o admin.KickOpt
 func (c *control) Unblock(f group.Filter) error { return c.maintenance.Unban(f, time.Now()) }
 
 // settableRoutes returns, by upstream, the index of the route whose share `mqedge route` changes. It prefers a route with a share below
-// 100 % to a route for all clients. An upstream with several equally good routes is left out as ambiguous.
+// 100 % to one without any condition. An upstream with several equally good routes is left out as ambiguous.
 func settableRoutes(l *configs.Listener) map[string]int {
 	withShare, forAllClients := make(map[string][]int), make(map[string][]int)
 	for i := range l.Routes {
@@ -138,7 +138,7 @@ func settableRoutes(l *configs.Listener) map[string]int {
 			continue
 		}
 		switch shareOf(r) {
-		case noShare: // The route takes all clients that meet its other conditions, such as test clients.
+		case allMatchingClients: // 100 % with a condition, as for test clients. Not settable.
 		case route.All:
 			forAllClients[r.Upstream] = append(forAllClients[r.Upstream], i)
 		default:
@@ -158,7 +158,7 @@ func settableRoutes(l *configs.Listener) map[string]int {
 	return found
 }
 
-const unitsPerPercent = 1000 // Statistics and results use percent, but [route.Share] uses thousandths of a percent.
+const unitsPerPercent = 1000 // The configuration, requests and [route.Share] count in units. Statistics and results use percent.
 
 // SetShare overrides the percentage of clients that a route takes. A nil how.Share restores the share in the configuration file.
 func (c *control) SetShare(ctx context.Context, listener, upstream string, how admin.ShareChange) (admin.Rerouting, error) {
@@ -175,39 +175,41 @@ func (c *control) SetShare(ctx context.Context, listener, upstream string, how a
 		return result, fmt.Errorf("listener %s does not have exactly one route to %.80q whose share can be set (upstreams with such a route: %s): "+
 			"add `{share: 0%%, upstream: %s}` to its routes", listener, upstream, joinOrNone(slices.Sorted(maps.Keys(routes))), upstream)
 	}
-	inFile := int(l.Routes[index].Share)
-	newShare := inFile
+	fileUnits := int(l.Routes[index].Share)
+	newUnits := fileUnits
 	if how.Share != nil {
-		newShare = *how.Share
+		newUnits = *how.Share
 	}
 	stats := g.listeners[listener].proxy.Stats().Routes
 	if len(stats) != len(l.Routes)+1 { // The last entry is for the clients that match no route.
 		return result, errors.New("the configuration has just been reloaded: try again")
 	}
-	result.Before, result.Share = stats[index].Share, float64(newShare)/unitsPerPercent
-	total := newShare
+	oldPercent, newPercent := stats[index].Share, float64(newUnits)/unitsPerPercent
+	result.Before, result.Share = oldPercent, newPercent
+	totalUnits := newUnits
 	for i, r := range stats[:len(stats)-1] {
 		// Routes with the same Group have the same conditions, so their shares add up. A route at 100 % just takes the rest.
-		share := int(r.Share*unitsPerPercent + 0.5)
-		isOtherPartialShare := i != index && share < int(route.All)
+		percent := r.Share
+		units := int(percent*unitsPerPercent + 0.5)
+		isOtherPartialShare := i != index && units < int(route.All)
 		if isOtherPartialShare && l.Routes[i].Group() == l.Routes[index].Group() {
-			total += share
+			totalUnits += units
 		}
 	}
-	if newShare < int(route.All) && total > int(route.All) {
+	if newUnits < int(route.All) && totalUnits > int(route.All) {
 		return result, fmt.Errorf("the shares of listener %s would add up to %g%%: set this share to at most %g%%",
-			listener, float64(total)/unitsPerPercent, float64(int(route.All)-total+newShare)/unitsPerPercent)
+			listener, float64(totalUnits)/unitsPerPercent, float64(int(route.All)-totalUnits+newUnits)/unitsPerPercent)
 	}
 	r := intent.Route{Listener: listener, Upstream: upstream}
-	clients, outcome, err := c.maintenance.SetShare(r, newShare, inFile, how.Local, time.Now())
+	clientsToMove, outcome, err := c.maintenance.SetShare(r, newUnits, fileUnits, how.Local, time.Now())
 	if err != nil {
 		return result, err
 	}
-	result.Edges, result.Clients, result.Unsaved = 1, clients, outcome.Unsaved
+	result.Edges, result.Clients, result.Unsaved = 1, clientsToMove, outcome.Unsaved
 	if !how.Local {
-		edges, clients := c.maintenance.AwaitFollowers(ctx, r) // Followers are the other edges.
-		result.Edges += edges
-		result.Clients += clients
+		otherEdges, theirClientsToMove := c.maintenance.AwaitFollowers(ctx, r) // Wait until the other edges acknowledge the share.
+		result.Edges += otherEdges
+		result.Clients += theirClientsToMove
 	}
 	return result, nil
 }

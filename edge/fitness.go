@@ -18,7 +18,8 @@ import (
 func (c *control) Fitness(ctx context.Context, t intent.Target, local bool) (maintenance.Fitness, error) {
 	f, err := c.maintenance.Exchange().Fitness(ctx, t, local, time.Now())
 	if node := c.current.gossipNode(); node != nil && !local && hasFailedToJoin(node) {
-		f.Edges = append(f.Edges, maintenance.EdgeFitness{Edge: maintenance.UnknownEdges, State: maintenance.Unreachable})
+		placeholderForOtherEdges := maintenance.EdgeFitness{Edge: maintenance.UnknownEdges, State: maintenance.Unreachable}
+		f.Edges = append(f.Edges, placeholderForOtherEdges)
 	}
 	return f, err
 }
@@ -36,7 +37,8 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 		up := g.upstreams[f.Upstream]
 		key := [2]string{f.Upstream, f.Endpoint.Endpoint}
 		state, listed := states[key]
-		f.Gone = f.Gone || !listed || state.State == admin.Absent
+		leftUpstream := !listed || state.State == admin.Absent
+		f.Gone = f.Gone || leftUpstream
 		if up == nil || f.Gone && !f.Drained {
 			continue
 		}
@@ -47,9 +49,11 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 			f.Backup = state.Backup
 			f.Down = state.Health == admin.Down
 			// mqedge stays connected to gRPC servers (providers) and to nodes with a delivery check, so it notices a stop sooner than probes do.
+			// For other endpoints (Unobserved), commands look for a recently passed probe.
 			staysConnected := state.Provider != nil || f.Delivery != nil
 			f.Unobserved = !staysConnected
-			f.Probed, f.PassedAgo = !state.Contact.Unchecked, state.Contact.PassedAgo.Seconds()
+			hasActiveCheck := !state.Contact.Unchecked
+			f.Probed, f.PassedAgo = hasActiveCheck, state.Contact.PassedAgo.Seconds()
 			drainIsNoFault := f.Drained
 			f.Fault = cmp.Or(lackingHooks[key], state.Fault(drainIsNoFault))
 		}
@@ -60,8 +64,8 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 }
 
 // withoutUnusedUpstreams leaves out the upstreams that no listener uses, because they get no new clients. It keeps them if the
-// target is in no other upstream, as in a standby cluster. It also keeps doubtful endpoints, which may be on the target's node,
-// because the commands must warn of them.
+// target is in no other upstream, as in a standby cluster. It also keeps Doubtful endpoints, which may be a second address of the
+// target's node, because a rolling restart could disconnect their clients.
 func (g *generation) withoutUnusedUpstreams(endpoints []maintenance.EndpointFitness) []maintenance.EndpointFitness {
 	used := slicesx.Filter(endpoints, func(f maintenance.EndpointFitness) bool { return g.served.Used(f.Upstream) || f.Doubtful })
 	if slices.ContainsFunc(used, func(f maintenance.EndpointFitness) bool { return f.Targeted }) {
@@ -70,8 +74,9 @@ func (g *generation) withoutUnusedUpstreams(endpoints []maintenance.EndpointFitn
 	return endpoints
 }
 
-// excuseWrongPasswords clears the fault of each endpoint outside the target that is withheld only because it accepts a wrong password.
-// While authentication is turned on node by node, every node that awaits its restart is withheld. That must not stop the rolling restart.
+// excuseWrongPasswords lets a rolling restart turn authentication on. The challenger tries a wrong password on the nodes, and withholds
+// those that accept it: they get no new clients. That hits every node that awaits its restart, and would stop the rolling restart. So
+// endpoints outside the target lose this fault, if they have no other.
 //
 // The fault stays if no primary endpoint could take the target's clients, so that `mqedge drain --unless-last` refuses. The edge decides
 // this, because older versions of that command would ignore a new field in the report.
@@ -92,7 +97,7 @@ func excuseWrongPasswords(endpoints []maintenance.EndpointFitness, withheld map[
 	}
 }
 
-// endpointStates returns the endpoints of the status, by upstream and address.
+// endpointStates is keyed by upstream and address.
 func (g *generation) endpointStates() map[[2]string]admin.Endpoint {
 	states := make(map[[2]string]admin.Endpoint)
 	for name, up := range g.upstreams {

@@ -39,11 +39,14 @@ type member struct {
 }
 
 // useGossip adds the member, if one is configured, and the state that it shares with other edges.
+//
+// [component.Use] calls Open at once if the component is new or its Settings have changed. Configure, Run and the steps of plan.Then
+// follow later, when the whole configuration is committed.
 func (p *planner) useGossip() (err error) {
 	committed := p.g.committed
-	// p.peers is a resident: it lives as long as the process. This component only runs its goroutine.
+	// p.peers is a resident: it lives as long as the process.
 	_, err = component.Use(p.plan, component.Spec[*peers.State]{
-		Name: gossipShare, Settings: committed, // Every reload has a new channel, and so restarts it.
+		Name: gossipShare, Settings: committed, // This channel differs in every reload, which forces a restart.
 		Stateless: "it only runs the state shared with peers, which is a resident",
 		Open:      func(*peers.State) (*peers.State, error) { return p.peers, nil },
 		// Serve registers this edge's ACME certificates. Other members may send theirs before Run begins, and unregistered ones are dropped.
@@ -76,8 +79,8 @@ func (p *planner) useGossip() (err error) {
 
 func (p *planner) useMember(c *configs.Gossip) (*member, error) {
 	m := &member{config: c}
-	var announced announce.Config
-	var inherited announce.Handover
+	var announced announce.Config   // Set below, before Configure runs.
+	var inherited announce.Handover // After an upgrade, Carry fills it from the saved state's key "gossip".
 	var err error
 	m.announcer, err = component.Use(p.plan, component.Spec[*announce.Announcer]{
 		Name:  gossipAnnounce,
@@ -101,8 +104,9 @@ func (p *planner) useMember(c *configs.Gossip) (*member, error) {
 // waitForOthers waits for what other members know, such as drains, before the first client is served. They may be down, so it
 // does not wait for long.
 func (m *member) waitForOthers() {
-	// Even without gossip.join, an observer polls the process that still has the gossip port.
-	if len(m.config.Join) == 0 && !m.node.Observes() {
+	// In a restart, the stopping process may still have the gossip port. The node then polls (Observes) that process.
+	hasSomeoneToAsk := len(m.config.Join) > 0 || m.node.Observes()
+	if !hasSomeoneToAsk {
 		return
 	}
 	select {
@@ -114,7 +118,6 @@ func (m *member) waitForOthers() {
 // stopGossip frees the address without leaving the cluster.
 func stopGossip(components *component.Set) { components.Stop(gossipShare, gossipAnnounce, gossipNode) }
 
-// announcements returns what to announce through node.
 func (p *planner) announcements(c *configs.Gossip, node *gossip.Node) (announce.Config, error) {
 	a := announce.Config{Node: node, Defaults: announcedEndpoint(configs.DefaultAnnouncement())}
 	for _, one := range c.Announce {

@@ -11,6 +11,9 @@ import (
 
 // Notifications are hook calls that mqedge has acknowledged early, and queued for a provider (hook server). To keep them in order in an
 // upgrade, the new process holds back its own until the old process has passed on its queue. An upstream's carrier relays its calls.
+//
+// The old process calls grpcPreparation and notifiers. The new process calls holdNotifications at its start, prepare before gRPC
+// connections arrive, releaseNotificationsExcept after they have arrived, and addNotifications for each batch of the old queue.
 
 // grpcPreparation returns what the next process needs before it gets gRPC connections.
 func (g *generation) grpcPreparation() conns.Preparation {
@@ -22,7 +25,8 @@ func (g *generation) grpcPreparation() conns.Preparation {
 	providers := make(map[string][]string)
 	for name, up := range g.upstreams {
 		if up.calls != nil {
-			// An OnProviderUnloaded in flight must not be overtaken by an OnProviderLoaded from the next process.
+			// If the next process relayed a node's later OnProviderLoaded before this one's OnProviderUnloaded, the provider would see the
+			// node as unloaded.
 			up.calls.carrier.AwaitUnloads(unloadCtx)
 			providers[name] = up.calls.carrier.WorkingProviders(ctx)
 		}
@@ -43,8 +47,8 @@ func (g *generation) notifiers() map[string]conns.Notifier {
 
 // holdNotifications reports whether an upstream must hold back its notifications. If so, it adds the upstream to in.holding, which tells
 // the previous process whose queues to pass on. in may be nil.
-func (in *incomingHandover) holdNotifications(name string, c *calls, inherited json.RawMessage) bool {
-	previousHandledHooks := inherited != nil
+func (in *incomingHandover) holdNotifications(name string, c *calls, previousHookState json.RawMessage) bool {
+	previousHandledHooks := previousHookState != nil
 	if !in.awaitsConnections() || !previousHandledHooks || !c.handlesHooks {
 		return false
 	}
@@ -86,15 +90,15 @@ func (in *incomingHandover) addNotifications(name string, batch exhook.PassedNot
 	return true
 }
 
-// releaseNotifications ends the wait for the previous process, except in the upstreams whose notifications it will pass on.
-func (in *incomingHandover) releaseNotifications(except []string) {
+// releaseNotificationsExcept ends the hold in the upstreams for which the previous process will send no batches.
+func (in *incomingHandover) releaseNotificationsExcept(upstreamsWithBatchesToCome []string) {
 	for name, c := range in.holding {
-		if !slices.Contains(except, name) {
+		if !slices.Contains(upstreamsWithBatchesToCome, name) {
 			c.stopHolding()
 			delete(in.holding, name)
 		}
 	}
 }
 
-// stopHolding adds an empty batch, which says that no older notifications are pending.
+// stopHolding adds an empty batch. Each batch names the clients whose notifications must keep waiting, so an empty one releases all.
 func (c *calls) stopHolding() { c.carrier.AddNotifications(exhook.PassedNotifications{}) }

@@ -24,24 +24,25 @@ func (p *planner) useHookGate() error {
 func (p *planner) hookGateConfig() hookgate.Config {
 	c := hookgate.Config{Observers: make(map[string]hookgate.Observer), Upstreams: make(map[string]hookgate.Upstream)}
 	if m := p.g.gossip; m != nil && slices.Contains(m.config.Share, "health") {
-		c.Member = m.node.Addr
-		c.Announcers = m.node.Announcers
-		c.Host = records.Record{Owner: m.node.Name()}.Host() // A member's name is HOST~STARTTIME.
+		gossipMember := m.node
+		c.Member = gossipMember.Addr                               // It marks this edge's reports to other edges.
+		c.Announcers = gossipMember.Announcers                     // They help to match reported nodes to endpoints.
+		c.Host = records.Record{Owner: gossipMember.Name()}.Host() // A member's name is HOST~STARTTIME.
 	}
 	for name, up := range p.g.upstreams {
 		if up.calls != nil && up.calls.handlesHooks {
 			c.Observers[name] = up.calls.carrier // It relays the nodes' hook calls.
 		}
-		mayCarryMQTT := p.g.served.MQTT(name) // With mqtt, mqtt_ws or tcp.
+		mayCarryMQTT := p.g.served.MQTT(name) // Some listener sends it mqtt, mqtt_ws or tcp clients.
 		if !mayCarryMQTT {
 			continue
 		}
 		health := p.g.config.Upstreams[name].Health
-		// The gate probes nodes to see whether their hooks are back. The default probe is the passive health check's.
+		// The gate probes nodes to see whether their hooks are back. up.verifier is the probe that follows a failed connection.
 		u := hookgate.Upstream{Pool: up.pool, Policy: hookgate.Policy(health.WithoutHooks), Prober: up.verifier}
-		plainMQTT := p.g.protocols[name] == string(proxy.MQTT)
-		withholdsNodes := u.Policy != hookgate.Use
-		if plainMQTT && withholdsNodes {
+		endpointsSpeakPlainMQTT := p.g.protocols[name] == string(proxy.MQTT)
+		usesNodesWithoutHooks := u.Policy == hookgate.Use
+		if endpointsSpeakPlainMQTT && !usesNodesWithoutHooks {
 			u.Prober = withFreshID{probe.MQTT{
 				Dialer: up.dialer, ClientID: p.probeName + "-" + name + "-hooks", Username: health.Active.Username, Password: health.Active.Password,
 				SkipPing: true, // The CONNECT alone makes the node call its hooks.
@@ -73,12 +74,13 @@ func (p *planner) challengedUpstreams() map[string]challenge.Upstream {
 		hasLoginCheck := health.Delivery != nil || health.Active.Type == "mqtt"
 		mayCarryMQTT := p.g.served.MQTT(name)
 		isMQTT := parsesConnect || mayCarryMQTT && hasLoginCheck
-		withholdsNodes := policy != hookgate.Use
-		if isMQTT && withholdsNodes {
+		usesNodesWithoutHooks := policy == hookgate.Use
+		if isMQTT && !usesNodesWithoutHooks {
 			login := probe.Challenge{Dialer: up.dialer, WebSocket: webSocket, ClientID: p.probeName + "-challenge"}
 			all[name] = challenge.Upstream{
-				Pool: up.pool, Send: login.Send, OnlyOnDemand: !parsesConnect,
-				Holds: policy.Firmness(), // Whether a node stays withheld even if no other node is up.
+				Pool: up.pool, Send: login.Send,
+				OnlyOnDemand: !parsesConnect,    // Automatic tests need to see devices log in. Otherwise only an operator's command tests.
+				Holds:        policy.Firmness(), // Whether a node stays withheld even if no other node is up.
 			}
 		}
 	}

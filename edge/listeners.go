@@ -78,7 +78,8 @@ func (p *planner) useListener(name string) (*listener, error) {
 		s.StdRecords = config.TLS.RecordLayer == configs.GoRecordLayer
 	}
 	spec := p.listenerSpec(name, s)
-	spec.Configure = func(running *proxy.Listener) { running.LogTo(p.g.accessLog) } // Its settings follow in useMaintenance.
+	// A running listener gets s (l.settings) from useMaintenance, which first adds the route shares that operators have set.
+	spec.Configure = func(running *proxy.Listener) { running.LogTo(p.g.accessLog) }
 	spec.InUse = func(running *proxy.Listener) bool { return running.Stats().Active > 0 }
 	l.proxy, err = component.Use(p.plan, spec)
 	return l, err
@@ -86,6 +87,7 @@ func (p *planner) useListener(name string) (*listener, error) {
 
 // listenerSpec returns the basic spec of a listener, also of one that only the previous process had configured.
 func (p *planner) listenerSpec(name string, s *proxy.Settings) component.Spec[*proxy.Listener] {
+	// After an upgrade, Carry fills inherited from the saved state at refused/NAME. Optional makes a failure only a warning.
 	var inherited []refused.Entry
 	return component.Spec[*proxy.Listener]{
 		Name:  "listeners." + name,
@@ -159,22 +161,23 @@ func (p *planner) useSockets() error {
 	return nil
 }
 
-// useSocket adds the socket for entry i of a listener's bind list.
+// useSocket adds entry i of a listener's bind list.
 func (p *planner) useSocket(listener string, i int, addr string) error {
 	key := socketKey(listener, i, addr)
-	name := "listeners.bind." + key
-	if s := p.old.socket(key, addr); s != nil {
-		if owner := p.g.owners[s]; owner != "" {
+	componentName := "listeners.bind." + key
+	if existing := p.old.socket(key, addr); existing != nil {
+		// A reload may name the very port that the kernel chose for another listener's ":0".
+		if owner := p.g.owners[existing]; owner != "" {
 			return fmt.Errorf("%s is already in use by listeners.%s, which was assigned this port because it binds port 0", addr, owner)
 		}
-		if err := p.checkFreebindRemoval(listener, s); err != nil {
+		if err := p.checkFreebindRemoval(listener, existing); err != nil {
 			return err
 		}
-		name = s.component
+		componentName = existing.component
 	}
 	l, upgrades, grpc := p.g.listeners[listener], p.upgrades, p.g.config.Listeners[listener].Protocol == string(proxy.GRPC)
 	s, err := component.Use(p.plan, component.Spec[*socket]{
-		Name:  name,
+		Name:  componentName,
 		State: component.State[*socket]{Save: func(s *socket, h *handover.State) error { return s.save(h, key) }},
 		Open: func(*socket) (*socket, error) {
 			from := p.inheritedSockets.Find(sockets.Listener, listener, key, addr, p.takenSockets())
@@ -182,7 +185,7 @@ func (p *planner) useSocket(listener string, i int, addr string) error {
 			if err != nil {
 				return nil, cmp.Or(p.ownAddressConflict(addr, viaOtherPort, err), suggestFreebind(err, listener))
 			}
-			return &socket{Socket: bound, component: name, inherited: from}, nil
+			return &socket{Socket: bound, component: componentName, inherited: from}, nil
 		},
 		Configure: func(s *socket) {
 			s.Assign(l.proxy)
@@ -216,7 +219,7 @@ func (p *planner) checkFreebindRemoval(listener string, s *socket) error {
 	return suggestFreebind(ports.Check(s.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()), listener)
 }
 
-// suggestFreebind adds the remedy to the error for an address that the host does not have.
+// suggestFreebind adds a remedy if the host lacks the address.
 func suggestFreebind(err error, listener string) error {
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return fmt.Errorf("%w; if the host gets the address later, as with keepalived, set listeners.%s.freebind: true", err, listener)
@@ -248,7 +251,6 @@ func (s *socket) closeSavingQueue() {
 	}
 }
 
-// bind opens an address, or uses the inherited socket.
 func (p *planner) bind(addr string, from *sockets.Inherited, l *configs.Listener) (_ *proxy.Socket, err error) {
 	var ln *net.TCPListener
 	switch {
@@ -287,7 +289,6 @@ func (g *generation) socket(key, addr string) *socket {
 	return nil
 }
 
-// socketsOf returns the sockets that accept clients for these listeners.
 func (g *generation) socketsOf(listeners []*proxy.Listener) []*socket {
 	var out []*socket
 	for _, l := range g.listeners {
@@ -298,7 +299,7 @@ func (g *generation) socketsOf(listeners []*proxy.Listener) []*socket {
 	return out
 }
 
-// budgetClassOf says who may connect to a listener. When files or memory run short, the connection budget favours hooks and health checks.
+// budgetClassOf decides how much of the reserve a listener may use when files or memory run short.
 func budgetClassOf(c *configs.Config, listener string) budget.Clients {
 	l := c.Listeners[listener]
 	servesGRPC, servesHooks := false, false
@@ -309,13 +310,13 @@ func budgetClassOf(c *configs.Config, listener string) budget.Clients {
 	}
 	switch {
 	case servesGRPC && l.Protocol == string(proxy.Auto):
-		return budget.SomeHooks // Mixed protocols, with or without hooks.
+		return budget.SomeHooks // Three quarters, for its gRPC connections.
 	case servesHooks:
-		return budget.OnlyHooks
+		return budget.OnlyHooks // All.
 	case servesGRPC:
-		return budget.Calls
+		return budget.Calls // A quarter.
 	case l.WebSocket.HealthPath != "":
-		return budget.SomeChecks
+		return budget.SomeChecks // None, but health checks are answered.
 	}
-	return budget.NoHooks
+	return budget.NoHooks // None.
 }

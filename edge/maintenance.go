@@ -48,7 +48,9 @@ func maintenanceState(c *maintenance.Coordinator, store *records.Store) componen
 		},
 		Restore: func(h *handover.State) error {
 			var progress maintenance.Handover
-			if found, err := h.Get(&progress, "maintenance"); found || err != nil {
+			found, err := h.Get(&progress, "maintenance")
+			savedByOlderVersion := !found && err == nil
+			if !savedByOlderVersion {
 				c.Restore(progress, time.Now())
 				return err
 			}
@@ -88,12 +90,12 @@ func moveResultsState(c *maintenance.Coordinator) component.State[any] {
 	return component.Keep(func() evict.Results { return c.MoveResults(time.Now()) }, c.RestoreMoveResults, "move_results")
 }
 
-// useMaintenance gives the new pools and listeners to the maintenance coordinator, before the sockets accept clients. The coordinator
-// applies the drains to the pools, and only then gives the listeners their settings, including the shares that commands have set.
+// useMaintenance gives the new pools and listeners to the maintenance coordinator, before the sockets accept clients.
 func (p *planner) useMaintenance() error {
-	p.plan.Then(func() {
-		p.maintenance.Configure(func() { p.dataPath.Configure(dataPathConfig(p.g, p.names)) }, time.Now())
-	})
+	replacePoolsAndListeners := func() { p.dataPath.Configure(dataPathConfig(p.g, p.names)) }
+	// Configure calls that function, applies the drains to the pools, and only then gives the listeners their settings and route shares.
+	onCommit := func() { p.maintenance.Configure(replacePoolsAndListeners, time.Now()) }
+	p.plan.Then(onCommit)
 	return nil
 }
 
@@ -109,7 +111,7 @@ func dataPathConfig(g *generation, names *dial.Names) datapath.Config {
 		u := g.config.Upstreams[name]
 		var calls func() iter.Seq[served.Conn]
 		if up.calls != nil {
-			calls = up.calls.carrier.LongCalls
+			calls = up.calls.carrier.LongCalls // gRPC calls that may never end, such as streams.
 		}
 		servesRequests := up.calls != nil || up.requests != nil
 		notBrokers := servesRequests && !g.served.MQTT(name)
@@ -117,9 +119,11 @@ func dataPathConfig(g *generation, names *dial.Names) datapath.Config {
 		c.Upstreams[name] = datapath.Upstream{
 			OtherService:    notBrokers,
 			KeepsNoSessions: sessionProbe.KeepsNoSessions, // A function that logs in at an endpoint to find out.
-			Pool:            up.pool, Inventory: up.inventory, Calls: calls, Sources: sourcesOf(u),
+			Inventory:       up.inventory,                 // The configured and the discovered endpoints.
+			Delivery:        up.coveringChecks,            // The checks that send test messages between its nodes.
+			Pool:            up.pool, Calls: calls, Sources: sourcesOf(u),
 			CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
-			Delivery:    up.coveringChecks, MoveLive: u.MovesLive(), SharedSessions: u.SharedSessions,
+			MoveLive:    u.MovesLive(), SharedSessions: u.SharedSessions,
 			RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
 		}
 	}

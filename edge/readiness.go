@@ -26,7 +26,7 @@ const (
 )
 
 // readiness decides the response to /readyz. A new edge becomes ready once an endpoint has worked (accepted a connection or passed a
-// probe), and stays ready if endpoints fail later.
+// probe), and stays ready if endpoints fail later. Until probing begins, untried endpoints are assumed to work.
 //
 // An edge that is not ready gets no clients, so it has to probe the endpoints itself. It begins when it is first asked whether it is
 // ready. If nobody asks, it sends no such probes.
@@ -83,12 +83,11 @@ func (r *readiness) failureOf(upstream string) string {
 	return text
 }
 
-// useReadiness adds the probes.
 func (p *planner) useReadiness() error {
 	r, g := p.readiness, p.g
 	_, err := component.Use(p.plan, component.Spec[*readiness]{
 		Name: "readiness.attempts", Settings: g.loadCount, // Every reload restarts the probes.
-		Stateless: "the readiness passes on their result", // hasBeenReady carries the probes' result through upgrades.
+		Stateless: "the readiness passes on their result", // An upgrade saves nothing here: hasBeenReady has the probes' result.
 		Open:      func(*readiness) (*readiness, error) { return r, nil },
 		Configure: func(r *readiness) {
 			for _, l := range g.config.Listeners {
@@ -164,23 +163,21 @@ func (g *generation) missingAddresses() string {
 	return strings.Join(all, "; ")
 }
 
-// upstreamHealth is the input of [readiness.evaluate].
 type upstreamHealth struct {
 	upstream          string
 	endpoints, usable int    // Usable endpoints get connections.
 	excluded          bool   // Some endpoints are withheld because their nodes lack hooks.
 	isHookUpstream    bool   // It counts as working, because EMQX must reach mqedge even if no hook server works.
 	worked            bool   // An endpoint has ever worked.
-	noneWorkedYet     bool   // No endpoint has worked, although they are being probed or have all failed.
+	triedInVain       bool   // No endpoint has worked, although they are being probed or have all failed.
 	failure           string // Why mqedge's own latest attempt failed. It may be empty.
 }
 
-// usedUpstreams returns the names of the upstreams that listeners use.
+// usedUpstreams names the upstreams that listeners use.
 func (g *generation) usedUpstreams() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.upstreams)), func(name string) bool { return !g.served.Used(name) })
 }
 
-// healthOfUpstreams describes the upstreams that listeners use.
 func (r *readiness) healthOfUpstreams(g *generation) []upstreamHealth {
 	var all []upstreamHealth
 	for _, name := range g.usedUpstreams() {
@@ -189,7 +186,8 @@ func (r *readiness) healthOfUpstreams(g *generation) []upstreamHealth {
 			upstream: name, isHookUpstream: g.config.Upstreams[name].ExHook != nil, worked: up.pool.HasWorked(), failure: r.failureOf(name),
 		}
 		probing := r.isAsked() && !r.latchedReady.Load()
-		one.noneWorkedYet = !one.worked && (probing || up.pool.NeverWorked()) // NeverWorked: every endpoint was tried, and failed.
+		allTriedAndFailed := up.pool.NeverWorked
+		one.triedInVain = !one.worked && (probing || allTriedAndFailed())
 		for _, ep := range up.pool.Status().Endpoints {
 			one.endpoints++
 			one.excluded = one.excluded || ep.Excluded
@@ -214,9 +212,9 @@ func (r upstreamHealth) problem() string {
 		return "has no endpoints left"
 	case r.endpoints == 0:
 		return "has no endpoints yet"
-	case r.noneWorkedYet && r.failure != "":
+	case r.triedInVain && r.failure != "":
 		return fmt.Sprintf("has no endpoint that has worked yet (%s)", r.failure)
-	case r.noneWorkedYet:
+	case r.triedInVain:
 		return "has no endpoint that has worked yet"
 	case r.usable == 0 && r.excluded:
 		return "has no reachable endpoint whose EMQX node has loaded its hooks"
@@ -244,8 +242,11 @@ func (r *readiness) evaluate(all []upstreamHealth, uptime time.Duration) (ready 
 	}
 	latchedReady := r.latchedReady.Load()
 	noneUsable := len(all) > 0 && len(problems) == len(all)
-	if noneUsable || awaitsDiscovery && !latchedReady {
+	switch {
+	case noneUsable:
 		return latchedReady, strings.Join(problems, "; ")
+	case awaitsDiscovery && !latchedReady:
+		return false, strings.Join(problems, "; ")
 	}
 	return true, ""
 }

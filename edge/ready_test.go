@@ -13,10 +13,10 @@ func TestAnEdgeIsReadyOnceAnyUpstreamHasWorked(t *testing.T) {
 	var (
 		works   = upstreamHealth{upstream: "works", endpoints: 2, usable: 1, worked: true}
 		empty   = upstreamHealth{upstream: "empty"}
-		broken  = upstreamHealth{upstream: "broken", endpoints: 2, usable: 2, noneWorkedYet: true, failure: "a:1: refused"}
+		broken  = upstreamHealth{upstream: "broken", endpoints: 2, usable: 2, triedInVain: true, failure: "a:1: refused"}
 		down    = upstreamHealth{upstream: "down", endpoints: 2, worked: true}
 		gone    = upstreamHealth{upstream: "gone", worked: true}
-		hooks   = upstreamHealth{upstream: "hooks", isHookUpstream: true, noneWorkedYet: true}
+		hooks   = upstreamHealth{upstream: "hooks", isHookUpstream: true, triedInVain: true}
 		lacking = upstreamHealth{upstream: "open", endpoints: 2, excluded: true}
 	)
 	for name, test := range map[string]struct {

@@ -35,10 +35,15 @@ func (p *planner) useRoutes(name string, endpointProtocols map[string]string, fa
 		if b.err != nil {
 			return nil, b.err
 		}
+		detectsProtocol := l.Protocol == string(proxy.Auto)
+		refusesAnyProtocol := c.Refuse && c.Protocol == ""
 		switch {
-		case l.Protocol == string(proxy.Auto) && refusesAllRequests(c):
+		case !detectsProtocol:
+			rules[i].Protocols = nil // Nil matches every protocol.
+		case refusesAllRequests(c):
 			rules[i].Protocols = append(webProtocols(), string(proxy.MQTTOverWebSocket))
-		case l.Protocol != string(proxy.Auto), c.Refuse && c.Protocol == "": // The rule applies to every protocol.
+		case refusesAnyProtocol:
+			rules[i].Protocols = nil
 		case c.Redirect != "":
 			rules[i].Protocols = webProtocols()
 		default:
@@ -114,15 +119,17 @@ func (g *generation) upstreamRoute(l *configs.Listener, upstream, protocol strin
 func webProtocols() []string { return clientProtocols("", string(proxy.HTTP)) }
 
 // clientProtocols returns the protocols of the clients that can take a route. routeProtocol is the route's protocol key, and may be empty.
+// endpointProtocol is empty if the route refuses.
 func clientProtocols(routeProtocol, endpointProtocol string) []string {
 	p := proxy.Protocol(cmp.Or(routeProtocol, endpointProtocol))
 	list := []string{string(p)}
 	if routeProtocol == "" && p == proxy.MQTT {
 		list = append(list, string(proxy.MQTTOverWebSocket))
 	}
-	// proxy.WebSocket is a request that offers MQTT, but would go to a web application. It must not bypass a route that refuses mqtt_ws.
-	refuses := endpointProtocol == ""
-	if p == proxy.HTTP || p == proxy.MQTTOverWebSocket && refuses {
+	// A request with the subprotocol mqtt is matched twice: as MQTTOverWebSocket to find a broker, and as proxy.WebSocket to find a web
+	// application. A route that refuses MQTTOverWebSocket must match both.
+	refusesMQTTOverWebSocket := p == proxy.MQTTOverWebSocket && endpointProtocol == ""
+	if p == proxy.HTTP || refusesMQTTOverWebSocket {
 		list = append(list, string(proxy.WebSocket))
 	}
 	return list
@@ -151,14 +158,13 @@ func (b *ruleBuilder) rule(c *configs.Route) route.Rule {
 	}
 }
 
-// noShare means that a rule takes all clients that meet its other conditions. 0 % is [route.None].
-const noShare route.Share = 0
+// allMatchingClients matches the same clients as [route.All] (100 %), but `mqedge route` cannot change it. 0 % is [route.None].
+const allMatchingClients route.Share = 0
 
-// shareOf returns the percentage of clients that a route takes. A route at 100 %, the default, gets noShare if it has conditions. Without
-// conditions it gets [route.All], so that `mqedge route` can lower its share.
+// shareOf converts a route's percentage. 100 %, the default, becomes allMatchingClients if the route has conditions, else [route.All].
 func shareOf(c *configs.Route) route.Share {
 	if text, _ := describeConditions(c); c.Share == configs.Percent(route.All) && text != allClients {
-		return noShare
+		return allMatchingClients
 	}
 	return route.ShareOf(int(c.Share))
 }

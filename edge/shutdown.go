@@ -35,7 +35,8 @@ const (
 // mqedge has acknowledged early, and must still deliver to a hook server.
 //
 // By default, a stop is a quick stop. It assumes that devices cannot reconnect until this process has exited and a new one has started.
-// So it closes them quickly, and gives up on requests, calls and stalled notifications once they have been offline for maxStopWait.
+// So it closes them quickly. Once the devices have been offline for maxStopWait, it gives up on HTTP requests and gRPC calls (together:
+// transfers), and on stalled notifications.
 //
 // drain calls drainReplaced after an upgrade, and drainLast for a stop. Both call drainClients and then drainCalls, which ends with
 // drainUpstream for each gRPC upstream. drainUpstream waits for the notifications, and comes last because any call may add one.
@@ -53,7 +54,8 @@ const (
 //  1. drain keeps accepting for drain.delay, until load balancers have noticed that the process is not ready.
 //  2. drainLast stops accepting clients, and drainClients closes them. EMQX calls hooks for these closes.
 //  3. leaveGossip frees the gossip port. In a restart, the next process can then join the cluster before it has to answer calls.
-//  4. deliverNotifications waits before gRPC closes, so that the wait for a hook server that is down does not prolong EMQX's outage.
+//  4. deliverNotifications sends the backlog while hooks are still answered. A hook server may be down, and EMQX would refuse clients
+//     throughout that wait if gRPC were closed.
 //  5. The listening sockets for gRPC close before its connections, so that the next process has the address when EMQX reconnects.
 //  6. drainCalls waits for the remaining calls.
 type shutdown struct {
@@ -101,11 +103,11 @@ func (s *shutdown) drain(components *component.Set) {
 		drainConnections = s.drainLast
 		beat.Sleep(s.stop, d.Delay)
 	}
-	s.incoming.refuseLateArrivals()
+	s.incoming.refuseLateArrivals() // The process that this one replaced may still be handing over slow clients.
 	ctx, cancel := context.WithTimeout(s.stop, d.Deadline)
 	defer cancel()
 	drainConnections(ctx)
-	s.incoming.awaitPrevious(ctx, s.timeouts)
+	s.incoming.awaitPrevious(ctx, s.timeouts) // That process may still be draining, and systemd would kill it when this one exits.
 }
 
 // drainReplaced drains a process whose addresses the next process already serves.
@@ -118,7 +120,7 @@ func (s *shutdown) drainReplaced(ctx context.Context) {
 // drainLast drains a process that no upgrade has replaced. [shutdown] explains the order.
 func (s *shutdown) drainLast(ctx context.Context) {
 	if d := s.g.config.Drain; !d.Gradual() && proxy.HasDevices(s.listeners) {
-		// A drain.deadline above its default lets HTTP requests and gRPC calls (transfers) finish.
+		// A drain.deadline above its default lets transfers finish.
 		s.timeouts = stopTimeouts{offlineSince: time.Now().Add(s.closeOver), waitForTransfers: d.RaisesDeadline()}
 	}
 	grpcListeners, otherListeners := proxy.KeepCalls(s.listeners) // A port that gRPC shares with clients stays open, but only for gRPC.
@@ -252,7 +254,7 @@ func (s *shutdown) awaitGRPCClosed(ctx context.Context) {
 	}
 }
 
-// drainUpstream waits for the last notifications of an upstream, and logs how many are lost.
+// drainUpstream waits until hook servers have received the last notifications, including those of the final calls. It logs any loss.
 func (s *shutdown) drainUpstream(ctx context.Context, name string, c *calls) {
 	ctx, cancel := s.timeouts.forNotifications(ctx, c)
 	defer cancel()
@@ -284,21 +286,19 @@ func (s *shutdown) waitForConnections(ctx context.Context) {
 	}
 }
 
-// closeSockets stops accepting connections for these listeners.
 func (s *shutdown) closeSockets(listeners []*proxy.Listener) {
 	var closed []string
 	for _, socket := range s.g.socketsOf(listeners) {
 		if s.upgrades.Replaced() {
 			socket.Close() // The next process shares the accept queue.
 		} else {
-			socket.closeSavingQueue()
+			socket.closeSavingQueue() // It accepts the queued connections first, unless systemd keeps them for the next start.
 		}
 		closed = append(closed, socket.component)
 	}
 	s.components.Stop(closed...)
 }
 
-// close closes all sockets and connections.
 func (s *shutdown) close(components *component.Set) {
 	s.components, s.g, s.listeners = components, s.current.Load(), s.current.allListeners()
 	s.incoming.refuseLateArrivals()

@@ -78,11 +78,10 @@ func (e *Edge) RefuseUpgrade(why error) {
 // Replaced reports whether an upgrade has replaced this process.
 func (e *Edge) Replaced() bool { return e.upgrades.Replaced() }
 
-// upgrader is one attempt of the old process to pass its work to a new process. Its counterpart in the new process is [incomingHandover].
-// [upgrader.run] lists the steps.
+// upgrader is one attempt of the old process to pass its work to a new process. Its counterpart there is [incomingHandover].
 type upgrader struct {
 	options    UpgradeOptions
-	life       *lifecycle
+	life       *lifecycle // Its methods lock out a concurrent shutdown.
 	current    *currentGeneration
 	upgrades   *upgrade.Tracker
 	relay      *relay.Relay
@@ -104,7 +103,7 @@ func (u *upgrader) run(ctx context.Context) (err error) {
 			u.channel.Close()
 		}
 	}()
-	if err := u.fits(); err != nil {
+	if err := u.checkCapacity(); err != nil {
 		return err
 	}
 	if err := u.life.unlessDraining(u.save); err != nil {
@@ -113,14 +112,14 @@ func (u *upgrader) run(ctx context.Context) (err error) {
 	if err := u.startSuccessor(ctx); err != nil {
 		return err
 	}
-	if err = u.life.handOver(u.handOver); errors.Is(err, errDraining) {
+	if err = u.life.handOver(u.passWorkToSuccessor); errors.Is(err, errDraining) {
 		u.successor.Abandon()
 	}
 	return err
 }
 
-// fits returns an error if the new process would lack the memory or the open files to take over.
-func (u *upgrader) fits() error {
+// checkCapacity returns an error if the new process would lack the memory or the open files to take over.
+func (u *upgrader) checkCapacity() error {
 	if u.options.Candidate == nil {
 		return u.limits.FitsSuccessor()
 	}
@@ -131,7 +130,6 @@ func (u *upgrader) fits() error {
 	return u.limits.FitsContainer(capacity)
 }
 
-// successorLog returns a logger that names the new process.
 func (u *upgrader) successorLog() *slog.Logger {
 	if c := u.options.Candidate; c != nil {
 		return u.log.With("program", c.String())
@@ -139,8 +137,8 @@ func (u *upgrader) successorLog() *slog.Logger {
 	return u.log.With("pid", u.successor.Pid())
 }
 
-// handOver passes the connections and the remaining work to the new process, which is already serving.
-func (u *upgrader) handOver(ctx context.Context) error {
+// passWorkToSuccessor passes the connections and the remaining work to the new process, which is already serving.
+func (u *upgrader) passWorkToSuccessor(ctx context.Context) error {
 	if err := u.handOverConnections(ctx); err != nil {
 		return err
 	}
@@ -150,10 +148,10 @@ func (u *upgrader) handOver(ctx context.Context) error {
 	}
 	u.successor.Release() // The new process may now take over the released resources.
 	if u.sender != nil {
-		// Linger passes on slow clients and hook notifications, and reports the connections that remain: in this process (Own), in its
-		// predecessors (Earlier), and how many are in setup (Unserved).
+		// Linger passes on slow clients, and the hook calls that upstreams (Notifiers) have acknowledged but not yet delivered. It reports
+		// the connections that remain: in this process (Own), in its predecessors (Earlier), and how many are in setup (Unserved).
 		remaining := conns.Remaining{
-			Stalled:  func() bool { return !deliversNotifications(u.current) },
+			Stalled:  func() bool { return !deliversNotifications(u.current) }, // No queued hook call makes progress.
 			Unserved: func() int { return proxy.Unserved(u.current.allListeners()) + u.upgrades.PreviousUnserved() },
 			Own:      func() int { return active(u.current.allListeners()) },
 			Earlier:  u.upgrades.PreviousClients, Notifiers: u.current.Load().notifiers(),
@@ -185,7 +183,7 @@ func (u *upgrader) save(components *component.Set) error {
 	return nil
 }
 
-// startSuccessor starts the new process, and waits until that process serves.
+// startSuccessor returns once the new process serves.
 func (u *upgrader) startSuccessor(ctx context.Context) error {
 	o := u.options
 	u.log.Info("upgrading", "program", o.launcher().String())
@@ -212,12 +210,13 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 	}
 	// Split leaves out the gRPC listeners. They are added below if the new process can adopt their connections (TakesCalls).
 	_, listeners := proxy.Split(u.current.allListeners())
-	report := upgrade.Report{State: upgrade.HandingOver, At: time.Now(), Connections: active(listeners)}
-	var took time.Duration
-	u.sender, err = conns.Connect(conns.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Sent: func(total int) {
-		took, report.Moved = time.Since(report.At), total
-		u.upgrades.Publish(report)
-	}})
+	progress := upgrade.Report{State: upgrade.HandingOver, At: time.Now(), Connections: active(listeners)}
+	var timeToLastSend time.Duration
+	publishProgress := func(total int) { // SendAll calls it.
+		timeToLastSend, progress.Moved = time.Since(progress.At), total
+		u.upgrades.Publish(progress)
+	}
+	u.sender, err = conns.Connect(conns.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Sent: publishProgress})
 	// Every version that can wait in a container can also adopt connections. So an error means that the container has failed, and not that
 	// its version is too old.
 	if err != nil && u.options.Candidate != nil {
@@ -226,8 +225,8 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		u.log.Info("connections cannot move to the new process; draining them instead", "reason", err)
-		report.Reasons, report.Draining = map[string]int{"version": report.Connections}, report.Connections
-		u.upgrades.Publish(report)
+		progress.Reasons, progress.Draining = map[string]int{"version": progress.Connections}, progress.Connections
+		u.upgrades.Publish(progress)
 		return nil
 	}
 	if u.sender.TakesCalls() {
@@ -235,7 +234,7 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 			return err
 		}
 		listeners = u.current.allListeners()
-		report.At = time.Now()
+		progress.At = time.Now() // Do not count the preparation.
 	}
 	for _, s := range u.current.Load().socketsOf(listeners) {
 		s.Pause()
@@ -245,13 +244,13 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 			}
 		}()
 	}
-	report.Connections = active(listeners) // Count again, because clients were accepted until the pause.
-	u.upgrades.Publish(report)
+	progress.Connections = active(listeners) // Count again, because clients were accepted until the pause.
+	u.upgrades.Publish(progress)
 	final, err := u.sender.SendAll(ctx, listeners, inFlightTimeout)
 	if err != nil {
 		return err
 	}
-	final.Took, final.Hooks, final.State = took, u.current.Load().hookStates(), u.saveAgain()
+	final.Took, final.Hooks, final.State = timeToLastSend, u.current.Load().hookStates(), u.saveAgain()
 	final.Notifying = slices.Collect(maps.Keys(u.current.Load().notifiers()))
 	if err = u.sender.Complete(final); err != nil {
 		return err
@@ -281,10 +280,10 @@ func (u *upgrader) saveAgain() (state []byte) {
 func (u *upgrader) releaseExclusive(components *component.Set) {
 	u.upgrades.Replace()
 	g := u.current.Load()
-	// If the new process has no gossip, the node keeps running for now, because it must really leave and withdraw its endpoints. The drain
-	// does that later, so that the new process need not wait for it.
-	successorLacksGossip := u.sender.LeavesGossip() // It is false for a nil sender.
-	if !successorLacksGossip {
+	// If the new process has no gossip, this one must really leave and withdraw its endpoints. The drain does that later, so that the new
+	// process need not wait for it.
+	mustLeaveGossipLater := u.sender.LeavesGossip() // It is false for a nil sender.
+	if !mustLeaveGossipLater {
 		stopGossip(components)
 	}
 	components.Stop(stateFileComponent)
