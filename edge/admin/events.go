@@ -35,10 +35,11 @@ func (c *Client) Events(ctx context.Context, since uint64) (journal.EventList, e
 	return request[journal.EventList](ctx, c, http.MethodGet, "/api/v1/events?since="+strconv.FormatUint(since, 10))
 }
 
-// EventFollower returns each occurrence of an event once, also across upgrades and restarts of the process.
+// EventFollower returns each occurrence of an event once, also across upgrades and restarts of the process. The server merges a repeated
+// event into its earlier entry, which gets a new ID and a higher Count, and moves to the end of the list.
 //
-// Ids alone are not enough for that: they start again after a restart, and the new process may pass the last id before the next request. So
-// the follower always requests its latest event again. If that is missing, it requests all events and skips those that it knows.
+// Ids start again after a restart, so a request for higher ids could miss events. The follower therefore requests its latest event again.
+// If that is missing, it requests all events and skips those that it knows.
 type EventFollower struct {
 	client *Client
 	latest journal.Event
@@ -64,6 +65,7 @@ func (c *Client) FollowEvents() *EventFollower { return &EventFollower{client: c
 // Next returns the events that have occurred since the previous call. The list's Forgotten, the number of events that the server has
 // dropped, is zero unless new events may be among them. After an error the next call continues at the same place.
 func (f *EventFollower) Next(ctx context.Context) (journal.EventList, error) {
+	previousCounts := f.counts
 	if f.latest.ID > 0 && len(f.counts) < maxFollowed {
 		list, err := f.client.Events(ctx, f.latest.ID-1)
 		if err != nil {
@@ -71,22 +73,22 @@ func (f *EventFollower) Next(ctx context.Context) (journal.EventList, error) {
 		}
 		if slices.ContainsFunc(list.Events, func(e journal.Event) bool { return keyOf(e) == keyOf(f.latest) }) {
 			list.Forgotten = 0
-			return f.filterUnseen(list, f.counts), nil
+			return f.filterUnseen(list, previousCounts), nil
 		}
 	}
 	list, err := f.client.Events(ctx, 0)
 	if err != nil {
 		return list, err
 	}
-	known := f.counts
-	f.counts = make(map[eventKey]uint64)
-	if len(list.Events) > 0 && known[keyOf(list.Events[0])] == list.Events[0].Count {
-		list.Forgotten = 0 // The oldest event is known, so nothing after it was dropped.
+	f.counts = make(map[eventKey]uint64) // Refilling it from the full list prunes the events that the server has dropped.
+	oldestIsUnchanged := len(list.Events) > 0 && previousCounts[keyOf(list.Events[0])] == list.Events[0].Count
+	if oldestIsUnchanged {
+		list.Forgotten = 0 // The dropped events are older still, so none is new.
 	}
-	return f.filterUnseen(list, known), nil
+	return f.filterUnseen(list, previousCounts), nil
 }
 
-// filterUnseen removes the known events from a list, and remembers every listed event for the next call.
+// filterUnseen removes the known events from a list, and records every listed event in f.counts, which may be the same map as known.
 func (f *EventFollower) filterUnseen(list journal.EventList, known map[eventKey]uint64) journal.EventList {
 	all := list.Events
 	list.Events = nil

@@ -53,25 +53,23 @@ func (e *Endpoint) TopLabel() string {
 	return e.State.MetricLabel()
 }
 
-// Decide sets State and Health and completes Reason. Views such as the dashboard show the result, and have no rules of their own. The main
-// inputs are these fields:
+// Decide sets e.State and e.Health, and completes e.Reason, so that views such as the dashboard need no rules of their own. Its main inputs
+// are these fields, not to be confused with the [State] constants of the same names:
 //
-//   - Up: the pool (the upstream's load balancer) considers the endpoint healthy.
-//   - Drained: it gets no new clients on purpose. That leads to the state [Draining].
-//   - Excluded: mqedge itself keeps new clients away from it. That leads to [Withheld].
-//   - Draining: it is Drained or Excluded.
-//   - Absent: why it has left the pool, or "". That leads to [Absent], or to [Down] if it is also Failing, like a pod that is not ready.
-//   - Provider: the state of the connection to a gRPC server, such as a hook server.
-//
-// Up and Draining are also API fields from before State existed, so Decide overwrites them to agree with its result.
+//   - e.Up: the pool (the upstream's load balancer) considers the endpoint healthy.
+//   - e.Drained: it gets no new clients on purpose. Its state is "draining".
+//   - e.Excluded: mqedge itself keeps new clients away from it. Its state is "withheld", unless it is down or drained.
+//   - e.Absent: why it has left the pool, or "". Its state is "absent", or "down" with e.Failing, like a pod that is not ready.
+//   - e.Provider: the connection to a gRPC server, such as a hook server.
 func (e *Endpoint) Decide() {
 	e.classify()
 	e.completeReason()
+	// Older API clients read these two fields instead of e.State, so overwrite them to agree with it.
 	e.Draining = e.IsDrained() || e.State == Withheld
 	e.Up = e.Health != Down && e.Absent == ""
 }
 
-// IsDrained reports whether the endpoint gets no new clients on purpose. Older edges do not send Drained, so it is derived from Draining.
+// IsDrained reports whether the endpoint gets no new clients on purpose. Older edges omit e.Drained. e.Draining means drained or excluded.
 func (e *Endpoint) IsDrained() bool { return e.Drained || (e.Draining && !e.Excluded) }
 
 // hasLeftOnPurpose reports whether the endpoint is out of the pool for another reason than a failure.
@@ -118,7 +116,7 @@ func (e *Endpoint) hookServerFails() bool {
 	if p == nil {
 		return false
 	}
-	// Nodes lists the successful calls. It is also empty before any node has called, but Loaded (no call is missing) can be true then.
+	// p.Nodes has the nodes whose call has succeeded. It is also empty while no node is known, but a ready server then has p.Loaded.
 	servesNoNode := !p.Loaded && len(p.Nodes) == 0
 	return !p.Connected || servesNoNode
 }
@@ -134,12 +132,14 @@ func (e *Endpoint) completeReason() {
 		}
 	case p != nil:
 		cause, since = cmp.Or(p.ConnectError, p.Reason), p.Since
-		e.addReason(cause, p.Reason)
+		e.addReasonOnce(cause, p.Reason)
 	case e.Up && cause != "":
-		e.addReason(cause, cause)
-		e.addReason(e.Contact.ProbeError, "the last probe failed: "+e.Contact.ProbeError)
+		e.addReasonOnce(cause, cause)
+		if probeError := e.Contact.ProbeError; probeError != "" {
+			e.addReasonOnce(probeError, "the last probe failed: "+probeError)
+		}
 		if e.Contact.NeverReached { // This explains why it is down after fewer failures than would eject it.
-			e.addReason(neverWorked, neverWorked)
+			e.addReasonOnce(neverWorked, neverWorked)
 		}
 	}
 	if e.Health != Down {
@@ -151,8 +151,8 @@ func (e *Endpoint) completeReason() {
 	}
 }
 
-// addReason appends text to Reason, unless Reason already contains keyword. So an empty keyword adds nothing.
-func (e *Endpoint) addReason(keyword, text string) {
+// addReasonOnce appends text to Reason, unless Reason already contains keyword. So an empty keyword adds nothing.
+func (e *Endpoint) addReasonOnce(keyword, text string) {
 	if !strings.Contains(e.Reason, keyword) {
 		e.Reason = strings.TrimPrefix(e.Reason+"; "+text, "; ")
 	}
