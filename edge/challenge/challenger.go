@@ -37,7 +37,7 @@ type Upstream struct {
 type upstream struct {
 	Upstream
 	passwordCheck
-	withheld map[string]string // The reason for each address that the pool excludes. The pool reads it, so it is replaced, never changed.
+	lastReasons map[string]string // The reason for each address that the pool excludes. The pool reads it, so it is replaced, never changed.
 }
 
 // Challenger finds the endpoints that accept every password, and withholds them: their pools send them no new clients. To challenge an

@@ -11,27 +11,27 @@ import (
 // the first owner's reason, and hookgate's reason names the EMQX node.
 const owner = "password_challenge"
 
-// Withheld returns why each withheld endpoint is withheld, by upstream and address.
+// Withheld returns the endpoints that get no new clients because they accept a wrong password: the reason, by upstream and address.
 func (c *Challenger) Withheld() map[[2]string]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := make(map[[2]string]string)
 	for name, u := range c.upstreams {
-		for addr, reason := range u.withheld {
+		for addr, reason := range u.lastReasons {
 			all[[2]string{name, addr}] = reason
 		}
 	}
 	return all
 }
 
-// exclude gives the pool of an upstream its exclusions, and logs the changes. c.mu is held.
+// exclude tells an upstream's pool which endpoints are withheld, and logs the changes. c.mu is held.
 func (c *Challenger) exclude(name string, u *upstream) {
-	before, reasons := u.withheld, u.reasons()
+	before, reasons := u.lastReasons, u.passwordCheck.currentReasons()
 	if len(before) == 0 && len(reasons) == 0 {
 		return
 	}
-	u.withheld = reasons
-	lastResortPolicy := u.Holds
+	u.lastReasons = reasons
+	lastResortPolicy := u.Holds // Whether a withheld endpoint gets clients when no other is left.
 	u.Pool.Exclude(owner, balancer.Exclusion{Holds: lastResortPolicy, Reason: func(e balancer.Endpoint) string { return reasons[e.Addr] }})
 	for addr, reason := range reasons {
 		if before[addr] == "" {
@@ -46,9 +46,9 @@ func (c *Challenger) exclude(name string, u *upstream) {
 	}
 }
 
-// reasons returns why each withheld endpoint is withheld, by address. The reason names a witness, an endpoint that provably checks
-// passwords, so that the operator can repeat the test. No endpoint is withheld without a witness.
-func (pc *passwordCheck) reasons() map[string]string {
+// currentReasons returns why each withheld endpoint is withheld, by address. The reason names a witness, an endpoint that provably checks
+// passwords, so that the operator can repeat the test. updateWithheld withholds nothing without a witness.
+func (pc *passwordCheck) currentReasons() map[string]string {
 	if !pc.any(isWithheld) {
 		return nil
 	}

@@ -7,9 +7,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-// A challenge is a login with a wrong password. An endpoint that accepts it may lack its authentication hook, but the site may also allow
-// anonymous clients. So the endpoint is withheld only if another endpoint, a witness, provably checks passwords. The proof has three steps:
-// the witness refuses a challenge, admits a device, and refuses a challenge again.
+// A challenge is a login with a wrong password. An endpoint that accepts it may have failed to load its authentication hook, but the site
+// may also allow anonymous clients. So the endpoint is withheld from new clients only if another endpoint, a witness, provably checks
+// passwords. The proof has three steps: the witness refuses a challenge, admits a device, and refuses a final challenge.
 //
 // A round challenges all endpoints of an upstream. It is needed whenever results are to be compared, because an old result may come from
 // a time when all hook servers were away.
@@ -105,10 +105,10 @@ func (pc *passwordCheck) hooksLost(now time.Time) {
 	pc.roundBackoff.restart(now)
 }
 
-// hooksStillMissing asks for a round after the current pause. A node can repeat a failed load every two seconds.
+// hooksStillMissing asks for a round, but only after the current pause, because EMQX may retry loading its hooks every two seconds.
 func (pc *passwordCheck) hooksStillMissing() { pc.needsExtraRound = true }
 
-// hooksLoaded begins a round if the load can change the result: the node may have been withheld, or may be the first with hooks. EMQX
+// hooksLoaded begins a round if a node's new hooks can change the result: the node may have been withheld, or may become a witness. EMQX
 // installs the hooks a moment after it has loaded them, so a second round follows.
 func (pc *passwordCheck) hooksLoaded(now time.Time) {
 	if pc.any(accepts) {
@@ -126,11 +126,12 @@ func (pc *passwordCheck) beginRound() {
 
 // startDue returns the endpoints that are to be challenged now. The caller must pass the result of each to recordResult.
 func (pc *passwordCheck) startDue(now time.Time) (due []*endpoint) {
-	canProve := func(e *endpoint) bool { return e.status.Up && !e.inFlight && e.hasAdmittedSinceRefusal() }
+	isReadyForFinalChallenge := func(e *endpoint) bool { return e.status.Up && !e.inFlight && e.hasAdmittedSinceRefusal() }
 	mayBeReleased := func(e *endpoint) bool { return e.Withheld && e.status.Up } // One that is down is challenged when it returns.
 	wantsRepetition := pc.needsExtraRound || pc.any(mayBeReleased)
 	switch {
-	case !pc.any(isWitness) && pc.any(canProve):
+	case !pc.any(isWitness) && pc.any(isReadyForFinalChallenge):
+		// Send the third step of the proof. Its result makes a witness or restarts the proof, so this case does not repeat.
 		pc.beginRound()
 		pc.roundBackoff.restart(now)
 	case wantsRepetition && pc.roundBackoff.isDue(now):
@@ -159,7 +160,9 @@ func (pc *passwordCheck) recordResult(e *endpoint, result probe.ChallengeResult,
 	}
 	switch {
 	case result == probe.ChallengeAccepted:
-		if e.isNew || !pc.any(accepts) { // The hook servers may have begun to check passwords since the others were challenged.
+		isNewSuspect := e.isNew || !pc.any(accepts) // Otherwise a known acceptance has already led to a round.
+		if isNewSuspect {
+			// The others' results may predate the hook servers' password checks.
 			pc.challengeOthers()
 		}
 		e.Accepts, e.Witness, e.proofStart = true, false, time.Time{}
@@ -172,8 +175,9 @@ func (pc *passwordCheck) recordResult(e *endpoint, result probe.ChallengeResult,
 			e.proofStart = now
 		}
 	default: // The challenge was unanswered, or failed for an unrelated reason such as a banned address.
-		// A withheld endpoint stays withheld, and a witness stays a witness. Other earlier results must not lead to a new decision.
-		e.Accepts, e.proofStart = e.Withheld, time.Time{}
+		// Keep the decisions (Withheld, Witness), but drop earlier results, so that they lead to no new one.
+		e.proofStart = time.Time{}
+		e.Accepts = e.Withheld // Without Accepts, updateWithheld would release the endpoint.
 	}
 	e.inFlight, e.isNew = false, e.isNew && e.unanswered
 	pc.updateWithheld()
@@ -186,7 +190,6 @@ func (pc *passwordCheck) challengeOthers() {
 	}
 }
 
-// updateWithheld decides which endpoints are withheld.
 func (pc *passwordCheck) updateWithheld() {
 	// Proofs are kept only while they are needed. A refusal from last week must not combine with one of today, when the node may refuse
 	// everybody.

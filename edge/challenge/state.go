@@ -1,11 +1,12 @@
 package challenge
 
-// State has the results of the challenges (logins with a wrong password), by upstream and address. An upgrade hands it over, so that a
-// withheld endpoint stays withheld, and so that the other endpoints get no further failed login.
+// State has the results of the challenges (logins with a wrong password), by upstream and address. An endpoint that accepts a challenge is
+// withheld from new clients once another endpoint, a witness, has proved that the cluster checks passwords. An upgrade hands State over,
+// so that withheld endpoints stay withheld, and the others get no further failed login.
 type State map[string]map[string]Findings
 
 // findingsFor returns the findings with which an upstream begins. An unknown upstream may have been renamed, so it takes over the withheld
-// endpoints and the witnesses (endpoints that provably check passwords) of all upstreams. Its other endpoints are challenged as new ones.
+// endpoints and the witnesses of all upstreams. Its other endpoints are challenged as new ones.
 func (s State) findingsFor(upstream string) map[string]Findings {
 	if own, known := s[upstream]; known {
 		return own
@@ -52,8 +53,8 @@ func (pc *passwordCheck) findings() map[string]Findings {
 	return all
 }
 
-// resumeCheck returns a check with the findings of an earlier one. If an endpoint has accepted the wrong password, a witness is needed.
-// The progress towards becoming one is not saved, so all endpoints are then challenged again.
+// resumeCheck returns a check with the findings of an earlier one. A witness's proof takes several logins, and unfinished proofs are not
+// saved. So if any endpoint accepts the wrong password, all are challenged again.
 func resumeCheck(findings map[string]Findings) passwordCheck {
 	pc := passwordCheck{endpoints: make(map[string]*endpoint)}
 	for addr, f := range findings {
