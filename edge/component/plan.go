@@ -10,6 +10,10 @@ import (
 
 // Spec describes a component: a part of the process that a reload keeps, replaces or stops, such as a listening socket. Name, Open, and
 // either State or Stateless are required.
+//
+// The life cycle is Open, Configure, Run, Close. Before Run is canceled, a component that a reload
+//   - replaces runs Linger;
+//   - removes keeps running while it is InUse, and is called departed meanwhile. Then it runs Leave if that is set, or else Linger.
 type Spec[T any] struct {
 	Name string // Unique in a plan.
 
@@ -32,16 +36,16 @@ type Spec[T any] struct {
 	// and must not disturb the old component, which keeps running.
 	Close func(T)
 
-	// Linger delays the stop of a replaced or removed component until Linger returns, for example so that open requests can finish.
+	// Linger delays the stop until it returns, for example so that open requests can finish.
 	Linger func(ctx context.Context, c T)
-	// Leave runs instead of Linger if the component is removed and not replaced, for example to leave the gossip cluster. A later plan
-	// waits for the component to stop before it opens one of the same name.
+	// Leave does final work, such as leaving the gossip cluster. A later plan waits for the component to stop before it opens one of the
+	// same name.
 	Leave func(ctx context.Context, c T)
-	// InUse keeps a removed component running while something depends on it, such as a pool that still has connections. Such a component
-	// is called departed. A later plan may use it again.
+	// InUse reports whether a departed component is still needed, such as a pool that has connections. Each commit after the removal calls
+	// it, unless that plan uses the component again.
 	InUse func(T) bool
-	// Departed adds the component as already departed, and requires InUse. An example is a listener that the configuration lacks, but whose
-	// connections an upgrade hands over.
+	// Departed adds a component that the configuration has already removed, such as a listener whose connections an upgrade hands over. It
+	// requires InUse.
 	Departed bool
 }
 
@@ -60,6 +64,7 @@ func Use[T any](p *Plan, s Spec[T]) (T, error) {
 	if err := s.State.validate(s.Name, s.Stateless); err != nil {
 		return c, err
 	}
+	// After an upgrade, this decodes the previous process's state into a variable that Open can read; see [Carry].
 	if err := s.State.restore(p.set, s.Name, p.set.inherited); err != nil {
 		return c, err
 	}
@@ -129,19 +134,21 @@ func (p *Plan) Abort() {
 }
 
 // Commit puts the plan in force. It cannot fail, and the plan must not be used afterwards.
-// Components that are not used any more stop first, so that they cannot overwrite what the new components' Configure sets.
+// Removed components stop first, so that they cannot overwrite what the new components' Configure sets. A replaced component stops, or
+// begins to Linger, just before its successor starts.
 func (p *Plan) Commit() {
 	s, before := p.set, p.set.parts
-	used := make(map[*part]bool)
+	hasSuccessor := make(map[*part]bool)
 	for _, c := range p.next {
-		used[c.continued], used[c.replaced] = true, true
+		hasSuccessor[c.continued], hasSuccessor[c.replaced] = true, true // nil keys are harmless.
 	}
 	var departed []*part
 	for _, old := range slices.Backward(before) {
+		justRemoved := !old.departed
 		switch {
-		case used[old]:
-		case old.inUse != nil && (!old.departed || old.inUse()):
-			// A component that departs now is kept until the next commit even if it is idle, because something may be about to use it.
+		case hasSuccessor[old]: // The next loop handles it.
+		case old.inUse != nil && (justRemoved || old.inUse()):
+			// A component that was just removed stays until the next commit even if it is idle, because something may be about to use it.
 			old.departed = true
 			departed = append(departed, old)
 		case old.leave != nil:
