@@ -259,7 +259,7 @@ func (c *Check) pools() []*balancer.Pool {
 func (c *Check) applyVerdicts() {
 	r := newResult(c.o.Upstream, &c.config, c.nodes, c.judge.nodes)
 	before := c.result.Swap(r)
-	c.config.Pool.Exclude(c.exclusionOwner(), balancer.Exclusion{Reason: r.reasonInOwnPool})
+	c.config.Pool.Exclude(c.exclusionOwner(), balancer.Exclusion{Reason: r.reasonInCheckedPool})
 	for _, p := range c.config.Followers {
 		p.Exclude(c.exclusionOwner(), balancer.Exclusion{Reason: r.reasonIfWithheld})
 	}

@@ -219,12 +219,12 @@ func TestANodeThatIsDownIsNotSaidToWaitForTheOtherNodes(t *testing.T) {
 	m := healthyModel(t, 3)
 	m.restart("3")
 	m.want("3:down*")
-	if got := m.result.reasonInOwnPool(balancer.Endpoint{Addr: "3"}); got == "" || strings.Contains(got, reasonUntested) {
+	if got := m.result.reasonInCheckedPool(balancer.Endpoint{Addr: "3"}); got == "" || strings.Contains(got, reasonUntested) {
 		t.Errorf("a node that is down is excluded for %q, want only the error of its connection", got)
 	}
 	m.loses = isolating("3")
 	m.play(1)
-	if got := m.result.reasonInOwnPool(balancer.Endpoint{Addr: "3"}); got != reasonUntested {
+	if got := m.result.reasonInCheckedPool(balancer.Endpoint{Addr: "3"}); got != reasonUntested {
 		t.Errorf("a node that is up again is excluded for %q, want %q", got, reasonUntested)
 	}
 }
@@ -241,7 +241,7 @@ func TestANewOrRestartedNodeIsWithheldUntilItIsHeard(t *testing.T) {
 			},
 			"new": func() *model {
 				m := healthyModel(t, nodes-1)
-				if m.result.reasonInOwnPool(balancer.Endpoint{Addr: last}) == "" || m.result.reasonIfWithheld(balancer.Endpoint{Addr: last}) != "" {
+				if m.result.reasonInCheckedPool(balancer.Endpoint{Addr: last}) == "" || m.result.reasonIfWithheld(balancer.Endpoint{Addr: last}) != "" {
 					t.Error("an endpoint that the check has not seen yet must be withheld, but only in the upstream of the check")
 				}
 				m.resize(nodes)

@@ -10,6 +10,9 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
+// The delivery check logs in to each EMQX node and sends test messages between the nodes. A node is Outside if it loses messages to or from
+// the majority, and Split if messages are lost but it is unclear which side is at fault. A withheld node gets no new clients.
+
 // Policy is what happens to a node that is outside its cluster. The values are those of health.delivery.on_split.
 type Policy string
 
@@ -67,7 +70,7 @@ type Node struct {
 
 	Label          string `json:"-"` // The name and the address.
 	serves         bool   // It would get clients without the check.
-	accountAtFault bool   // It refuses the check's MQTT account, and no other node accepts that account either.
+	accountAtFault bool   // It refuses the check's MQTT account, and no other node accepts a new login with it either.
 	returned       bool   // It has appeared or restarted, and has not passed since.
 }
 
@@ -110,15 +113,16 @@ func (r *Result) node(name string) (Node, bool) {
 	return Node{}, false
 }
 
-// reasonInOwnPool returns why an endpoint of the checked upstream gets no clients, or "". The check may not know the endpoint yet.
-func (r *Result) reasonInOwnPool(e balancer.Endpoint) string {
+// reasonInCheckedPool returns why an endpoint of the checked upstream gets no clients, or "". The check may not know the endpoint yet.
+func (r *Result) reasonInCheckedPool(e balancer.Endpoint) string {
 	if _, known := r.node(nameOf(e.Node, e.Addr)); !known && r.withholdsNew {
 		return reasonUntested
 	}
 	return r.reasonIfWithheld(e)
 }
 
-// reasonIfWithheld returns why the node of an endpoint is withheld, or "". It never excludes a node that the check does not know.
+// reasonIfWithheld returns why the node of an endpoint is withheld, or "". The pools of other upstreams use it directly, so they never
+// exclude a node that the check does not know.
 func (r *Result) reasonIfWithheld(e balancer.Endpoint) string {
 	n, _ := r.node(nameOf(e.Node, e.Addr))
 	switch {
@@ -162,8 +166,9 @@ func (r *Result) problem() error {
 	return errors.Join(all...)
 }
 
-// remedyForUnchecked blames the node if the same login works on another one, and otherwise the login. But the other nodes may also pass
-// merely because they lack authentication.
+// remedyForUnchecked blames the node if the same login works on another one, and otherwise the login. Passing nodes do not prove that the
+// login works: EMQX keeps open connections when their password changes, so accountAtFault is tested too. The other nodes may also lack
+// authentication, so the remedy asks the operator to check that.
 func (r *Result) remedyForUnchecked(n Node) string {
 	if r.countPassing() > 0 && !n.accountAtFault {
 		return "other nodes pass with the same login, so check `emqx ctl cluster status`, whether the node hangs or the licence is used up, " +
