@@ -18,9 +18,9 @@ func (g *Gate) hooksForChallenge() challenge.Hooks {
 		switch {
 		case r.Stopped:
 		case r.Missing:
-			hooks.Reports[s.key()] = challenge.Report{Missing: true, At: r.At}
+			hooks.Reports[s.recordKey()] = challenge.Report{Missing: true, At: r.At}
 		default:
-			hooks.Reports[s.key()] = challenge.Report{At: r.Load.At}
+			hooks.Reports[s.recordKey()] = challenge.Report{At: r.Load.At}
 		}
 	}
 	return hooks

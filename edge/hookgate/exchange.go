@@ -6,21 +6,20 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
-// A node's hook calls may be spread over several mqedge processes (members), so none of them sees everything. An observation is what one
-// hook upstream (observer) of this process knows about a node's hooks. A [report] is the latest such knowledge of all members, which they
-// share through the store. A node "loads" its hooks by calling OnProviderLoaded, whose response is the list of hooks.
+// An EMQX node's hook calls may be spread over several mqedge processes (members). An observation is what one hook upstream (observer) of
+// this process has seen. A [report] is the latest observation by any member. Its subject is a node's auth hooks, or its other hooks.
 //
-// Hooks are Missing if the node has failed to load them or has Unloaded them. Edges then probe the node's endpoints (Probed), to find out
-// whether the node has simply Stopped.
+// A node loads its list of hooks by calling OnProviderLoaded. They are Missing if that fails, or once the node has Unloaded them. The
+// node is then Probed, and found running or Stopped. A report is Retired when its member no longer serves the hooks.
 
 // syncReports stores new observations as reports, and passes what other members have reported on to the observers.
 func (g *Gate) syncReports(now time.Time) {
 	latest := make(map[subject]report)
-	g.observed = make(map[nodeID]bool)
+	g.observedNodes = make(map[nodeID]bool)
 	for name, observer := range g.config.Observers {
 		for _, o := range observer.Observations() {
 			s := g.subjectOf(o)
-			g.observed[s.id()] = true
+			g.observedNodes[s.id()] = true
 			g.endReportsAtOldAddresses(s, o, name, now)
 			if outdated := updateObserver(observer, o, g.reports[s], now); outdated {
 				continue
@@ -52,14 +51,14 @@ func (g *Gate) syncReports(now time.Time) {
 // updateObserver tells an observer what r says beyond the observer's own observation o. It returns true if r supersedes o.
 func updateObserver(observer Observer, o exhook.Observation, r report, now time.Time) (outdated bool) {
 	isNewer := r.At.After(o.At)
-	stoppedElsewhere := !o.Missing && r.Unloaded && r.Stopped
+	hasShutDown := r.Unloaded && r.Stopped
+	observerMissedShutdown := hasShutDown && !o.Missing // An observer that saw the unload gets the probe's result instead.
 	replacedByAnotherNode := r.Replaced
-	isGone := stoppedElsewhere || replacedByAnotherNode
-	// An observer never forgets a node that it believes to be running, so it must not get a stale result. While probes reach a node they
-	// renew its report, so an overdue report is stale.
-	probeStillValid := r.Stopped || !r.isDueForRenewal(now)
-	hasProbeResult := r.Probed && !o.At.After(r.At) && probeStillValid
-	gotCurrentList := r.Load.At.After(o.Load.At) && r.Load.List == o.CurrentList
+	isGone := observerMissedShutdown || replacedByAnotherNode
+	// Probes that reach a node renew its report. A stale "running" would keep the observer from ever forgetting a dead node.
+	runningIsStale := !r.Stopped && r.isDueForRenewal(now)
+	hasProbeResult := r.Probed && !o.At.After(r.At) && !runningIsStale
+	gotCurrentListElsewhere := r.Load.At.After(o.Load.At) && r.Load.List == o.CurrentList
 	switch {
 	case isNewer && isGone:
 		observer.NodeGone(o, r.At)
@@ -68,8 +67,9 @@ func updateObserver(observer Observer, o exhook.Observation, r report, now time.
 		observer.NodeLoadedElsewhere(o, r.At)
 		return true
 	case o.Missing && hasProbeResult:
-		observer.NodeRuns(o, !r.Stopped)
-	case !o.Missing && gotCurrentList && o.Load.List != o.CurrentList:
+		isRunning := !r.Stopped
+		observer.NodeRuns(o, isRunning)
+	case !o.Missing && gotCurrentListElsewhere && o.Load.List != o.CurrentList:
 		observer.NodeGotList(o, r.Load)
 	}
 	return false
@@ -94,8 +94,8 @@ func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report
 		if stored.Probed && stored.At.Equal(r.At) { // The node may have no endpoint left at which to repeat the probe.
 			r.Probed, r.Stopped, r.Lapses = true, stored.Stopped, stored.Lapses
 		}
-	} else if hasNonAuthHooks := !o.Missing && !s.Checks; hasNonAuthHooks {
-		r.FirstLoad = o.LoadedAt.Round(0) // These hooks may have replaced the auth hooks; see [Gate.retire].
+	} else if !o.Missing && !s.isAboutAuthHooks() {
+		r.FirstLoad = o.LoadedAt.Round(0) // Lets [Gate.retire] detect that the operator has swapped the auth hooks for these.
 	}
 	if !o.Missing {
 		r.Load = g.reports[s].Load
@@ -104,10 +104,10 @@ func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report
 		}
 	}
 	if gossipIP := g.gossipAddr().Addr(); r.Source.IsLoopback() && gossipIP.IsValid() && !gossipIP.IsLoopback() {
-		r.Source = gossipIP // A sidecar has the address of its node.
+		r.Source = gossipIP // The node runs on this host.
 	}
-	if r.Missing && !r.Unloaded {
-		r.Lapses = r.At.Add(hookLoadWait) // Loading has failed, which excludes the node only for a limited time.
+	if failedToLoad := r.Missing && !r.Unloaded; failedToLoad {
+		r.Lapses = r.At.Add(hookLoadWait) // The node gets clients again then, because its retry may have succeeded unnoticed.
 	}
 	return r
 }

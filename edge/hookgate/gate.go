@@ -15,6 +15,9 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
+// An EMQX node that has unloaded its auth hooks, or failed to load them, may accept any password. The [Gate] finds out which endpoints are
+// that node's (matching), and withholds them from new clients.
+
 // stepEvery is the interval of [Gate.step]. It bounds the delay for changes that trigger no step, such as a new endpoint.
 const stepEvery = 500 * time.Millisecond
 
@@ -32,7 +35,7 @@ type Options struct {
 	Store       *records.Store
 	Resolve     func(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error)
 	OwnNetworks func() []netip.Prefix // The addresses of this host, with the lengths of their prefixes.
-	// Observed gets the state of the hooks after each step. It must not block or call the gate.
+	// Observed passes each step's results to the wrong-password test (challenge). It must not block or call the gate.
 	Observed func(challenge.Hooks)
 	Log      *slog.Logger
 }
@@ -54,11 +57,11 @@ type Observer interface {
 	MayCheckClients() bool // Its hooks include client.authenticate or client.authorize, or are still unknown.
 	Authenticates() bool   // Its hooks are known to include client.authenticate.
 
-	// These methods tell the observer what other processes or probes have found out about the node of o.
-	NodeLoadedElsewhere(o exhook.Observation, at time.Time)
-	NodeGotList(o exhook.Observation, hookList exhook.Load)
-	NodeGone(o exhook.Observation, at time.Time)
-	NodeRuns(o exhook.Observation, runs bool)
+	// News about o's node, from other processes or probes.
+	NodeLoadedElsewhere(o exhook.Observation, at time.Time) // Its hooks are no longer missing.
+	NodeGotList(o exhook.Observation, hookList exhook.Load) // It has fetched the current list of hooks.
+	NodeGone(o exhook.Observation, stoppedOrReplacedAt time.Time)
+	NodeRuns(o exhook.Observation, probeSucceeded bool)
 }
 
 // Firmness returns whether a pool uses a withheld endpoint as a last resort.
@@ -76,8 +79,7 @@ type Upstream struct {
 	Prober balancer.Prober // Probes nodes without hooks. An MQTT login makes a node call its hooks, which shows if it has regained them.
 }
 
-// Gate keeps new clients away from EMQX nodes that lack their hooks. It holds a [report] for each subject (a node and a kind of hooks),
-// and excludes the endpoints of the nodes whose authentication or authorization hooks are missing. It is safe for concurrent use.
+// Gate holds a [report] for each subject: a node's auth hooks, or its other hooks. It is safe for concurrent use.
 type Gate struct {
 	o                                  Options
 	wake, resolveNow, probeUnloadedNow chan struct{}
@@ -87,7 +89,7 @@ type Gate struct {
 	reports          map[subject]report        // As of the latest step.
 	matched          map[subject][]endpointRef // The endpoints that each node is certainly matched to.
 	formerEndpoints  map[subject][]endpointRef // The last endpoints of the nodes that have no match any more.
-	observed         map[nodeID]bool           // The nodes that the observers of this process know.
+	observedNodes    map[nodeID]bool           // The nodes that the observers of this process know.
 	resolved         map[string][]string       // The addresses of host names.
 	ownNetworks      []netip.Prefix            // The latest result of Options.OwnNetworks.
 	excluded         map[endpointRef]report    // The excluded endpoints, each with the report that excludes it.
@@ -137,17 +139,17 @@ func (g *Gate) Nodes() map[[2]string][]string {
 	return nodes
 }
 
-// Reported returns the hook upstreams that some node is known to have used. A report of another member counts for all of them,
+// Reported returns the hook upstreams that some node has used, for the status. A report of another member counts for all of them,
 // because the names of upstreams need not agree between members.
 func (g *Gate) Reported() map[string]bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	reported, self := make(map[string]bool), g.selfID()
 	for name := range g.config.Observers {
-		observer := hash(name)
+		nameHash := hash(name)
 		for _, r := range g.reports {
-			applies := r.Member != self || r.Observer == observer
-			if applies && !r.hasEnded() && !g.isPrivateToAnotherHost(r) {
+			isFromOtherMember, isFromThisUpstream := r.Member != self, r.Observer == nameHash
+			if (isFromOtherMember || isFromThisUpstream) && !r.hasEnded() && !g.isPrivateToAnotherHost(r) {
 				reported[name] = true
 				break
 			}

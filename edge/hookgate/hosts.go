@@ -10,9 +10,12 @@ import (
 
 // This file works out which hosts endpoints and nodes are on, so that a node can be matched to an endpoint not labelled with its name.
 // A host is a name, an IP address, or one of these two markers.
+//
+// A loopback name such as emqx@127.0.0.1 means a different node on each host. The Host of its [report] tells them apart. If set, it is the
+// source of the node's hook calls, or, for a local source, the gossip address of the mqedge process that gets them.
 const (
-	thisHost  = "this host"      // Any address of the host on which this process runs.
-	localhost = "this localhost" // Only the usual loopback addresses, such as 127.0.0.1; see isLocalhost.
+	thisHost      = "this host"      // Any address of this machine.
+	usualLoopback = "this localhost" // Only the usual loopback addresses, such as 127.0.0.1.
 )
 
 // endpoints returns the endpoints of all upstreams. It also requests background DNS lookups for the hosts of endpoints and nodes.
@@ -36,8 +39,8 @@ func (g *Gate) endpoints() (all []*endpoint) {
 			if slices.ContainsFunc(hosts, g.isThisHost) {
 				hosts = append(hosts, thisHost)
 			}
-			if isLocalhost(host) {
-				hosts = append(hosts, localhost)
+			if isUsualLoopback(host) {
+				hosts = append(hosts, usualLoopback)
 			}
 			names = append(names, host)
 			all = append(all, &endpoint{EndpointStatus: status, upstream: name, hosts: hosts})
@@ -51,27 +54,28 @@ func (g *Gate) endpoints() (all []*endpoint) {
 // the aliases of one host, with the best evidence first. The first entry that has an endpoint decides.
 func (g *Gate) hostsOfNode(r report) [][]string {
 	hostInName := g.aliases(r.hostInName())
-	// Source is where the calls come from. Host is set only for a loopback name, and is how other processes know that source.
 	caller := cmp.Or(r.Host, r.Source)
 	callsFromHere := !caller.IsValid() || g.isThisHost(caller.String()) // An unknown caller counts as local.
 	_, err := netip.ParseAddr(r.hostInName())
 	switch nameHasAddress := err == nil; {
 	case isLoopbackName(r.Node) && !callsFromHere: // For example, emqx@127.0.0.1 calls from 10.0.0.2.
 		return [][]string{{caller.String()}}
-	case slices.ContainsFunc(hostInName, isLocalhost) && callsFromHere: // For example, emqx@127.0.0.1 is listed as 10.0.0.1:1883.
-		return [][]string{{localhost}, {thisHost}}
+	case slices.ContainsFunc(hostInName, isUsualLoopback) && callsFromHere: // For example, emqx@127.0.0.1 is listed as 10.0.0.1:1883.
+		return [][]string{{usualLoopback}, {thisHost}}
 	case slices.ContainsFunc(hostInName, g.isThisHost) && callsFromHere: // For example, emqx@10.0.0.1 is listed as 127.0.0.1:1883.
-		return [][]string{hostInName, {localhost}}
-	case nameHasAddress, isLocalhost(caller.String()): // A call from localhost is no evidence: it may be any local process, or a tunnel.
+		// The name gives a specific address, so an endpoint at another one of this machine, such as 172.17.0.1, does not match.
+		return [][]string{hostInName, {usualLoopback}}
+	case nameHasAddress, isUsualLoopback(caller.String()): // A call from localhost is no evidence: it may be any local process, or a tunnel.
 		return [][]string{hostInName}
 	}
 	return [][]string{hostInName, {caller.String()}} // The name of a container or a pod often cannot be resolved here.
 }
 
-// matchesOnlyOnItsHost reports whether a node with a name such as emqx@127.0.0.1 may only match endpoints on r.Host. It is false if the
-// node calls this very process from another host, because NAT may then hide the node's address.
+// matchesOnlyOnItsHost reports whether r.Host reliably locates a node with a loopback name. For a remote node that calls this process, NAT
+// may hide the real address.
 func (g *Gate) matchesOnlyOnItsHost(r report) bool {
-	return g.isLoopbackNodeOfOtherMember(r) || r.Host.IsValid() && g.isThisHost(r.Host.String())
+	callsOnlyOtherProcesses := g.isLoopbackNodeOfOtherMember(r)
+	return callsOnlyOtherProcesses || r.Host.IsValid() && g.isThisHost(r.Host.String())
 }
 
 // aliases returns a host with its addresses.
@@ -86,11 +90,10 @@ func (g *Gate) isThisHost(host string) bool {
 
 func hostOf(address string) string {
 	host, _, _ := net.SplitHostPort(address)
-	return canonical(cmp.Or(host, address))
+	return canonicalHost(cmp.Or(host, address))
 }
 
-// canonical returns the one spelling of a host name or an IP address.
-func canonical(host string) string {
+func canonicalHost(host string) string {
 	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
 		return ip.Unmap().String()
 	}
@@ -102,7 +105,7 @@ func isLoopback(host string) bool {
 	return host == "localhost" || err == nil && ip.IsLoopback()
 }
 
-// isLocalhost reports whether host is a usual way for a host to refer to itself. Debian gives the host's name the address 127.0.1.1.
-func isLocalhost(host string) bool {
+// isUsualLoopback includes 127.0.1.1, which Debian gives to the host's name.
+func isUsualLoopback(host string) bool {
 	return host == "localhost" || host == "127.0.0.1" || host == "127.0.1.1" || host == "::1"
 }

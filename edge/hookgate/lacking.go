@@ -1,8 +1,9 @@
 package hookgate
 
-// Lacking returns the endpoints whose nodes are reported to lack their hooks, by upstream and address, with the reason. It may list more
-// endpoints than the gate withholds from clients: it has no time limit, ignores the upstream's policy, and covers all hooks, not only the
-// auth hooks (client.authenticate and client.authorize).
+// The mqedge processes that serve an EMQX node's hooks make up to two reports about it: one about its auth hooks, and one about the others.
+
+// Lacking returns the endpoints whose nodes lack hooks of either kind, by upstream and address, with the reason. Some may still get
+// clients, because the gate withholds a node only for its auth hooks, and not in every case.
 func (g *Gate) Lacking() map[[2]string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -18,19 +19,19 @@ func (g *Gate) Lacking() map[[2]string]string {
 	return lacking
 }
 
-// shouldHaveHooks reports whether r's node is still meant to have the hooks that r says are missing. The operator may have removed them.
+// shouldHaveHooks returns false if the operator seems to have removed the missing hooks on purpose.
 func (g *Gate) shouldHaveHooks(r report) bool {
-	if isAboutAuthHooks := r.Checks; isAboutAuthHooks {
-		return true // A report about auth hooks is ended when they are removed; see retire.go.
+	if r.isAboutAuthHooks() {
+		return true // After a removal, [Gate.retire] clears Missing.
 	}
-	// A node has a separate report about its non-auth hooks. That one is not ended in this way, so look for signs of a removal here.
-	authReport := g.reports[r.authReportKey()]
-	if authReport.Load.At.After(r.At) {
-		return false // The node has since loaded a list with auth hooks, which presumably replaces the missing list.
+	authHooksLoadedAt := g.reports[r.authReportKey()].Load.At
+	if authHooksLoadedAt.After(r.At) {
+		return false // The operator has presumably added auth hooks to the same exhook, so the other report covers it now.
 	}
-	// The hooks are still in use if another node of the cluster has non-auth hooks.
+	// The hooks are still wanted if another node of the cluster has them.
 	for _, other := range g.reports {
-		hasNonAuthHooks := !other.Checks && !other.Missing && !other.Retired
+		isStillServed := !other.Retired
+		hasNonAuthHooks := !other.isAboutAuthHooks() && !other.Missing && isStillServed
 		if hasNonAuthHooks && other.clusterID() == r.clusterID() {
 			return true
 		}

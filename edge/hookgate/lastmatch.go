@@ -9,7 +9,8 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// The gate gets a [report] about the hooks of each EMQX node, and matches the node to its endpoints in order to withhold them (match.go).
+// An EMQX node without auth hooks must get no clients, so the gate matches nodes to their endpoints. A node has up to two reports, each
+// with its own subject: its auth hooks, and its other hooks.
 
 // lastMatchKind is the kind of the records that carry a [lastMatch] across upgrades and restarts. They are local, not gossiped.
 const lastMatchKind = "node_endpoints"
@@ -43,24 +44,23 @@ func (g *Gate) rememberMatches(endpoints []*endpoint, now time.Time) {
 	down := slicesx.Filter(endpoints, func(e *endpoint) bool { return !e.Up && !e.Refusing })
 	for s, refs := range g.matched {
 		r, last := g.reports[s], g.lastMatchOf(s, now)
-		current := lastMatch{Places: refs, DownAt: downSince(down, refs)}
-		newlyDown := current.mayHaveCrashed(r) && !last.mayHaveCrashed(r)
-		if !newlyDown {
-			current.DownAt = last.DownAt
+		current := lastMatch{Places: refs, DownAt: last.DownAt}
+		downAt := latestOutage(down, refs)
+		isFirstOutageSinceReport := downAt.After(r.At) && !last.mayHaveCrashed(r)
+		if isFirstOutageSinceReport {
+			current.DownAt = downAt
 		}
-		// A node can have two reports, one for its auth hooks (Checks) and one for its other hooks, but it has only one lastMatch.
-		storedWithAuthReport := !s.Checks && len(g.matched[s.authReportKey()]) > 0
+		storedWithAuthReport := !s.isAboutAuthHooks() && len(g.matched[s.authReportKey()]) > 0
 		switch {
 		case len(refs) == 0:
 			g.formerEndpoints[s] = last.Places
-		case storedWithAuthReport:
-		case newlyDown, !slices.Equal(refs, last.Places), last.until.Before(r.until):
+		case storedWithAuthReport: // The iteration for the auth hooks writes the node's only record.
+		case isFirstOutageSinceReport, !slices.Equal(refs, last.Places), last.until.Before(r.until):
 			g.writeRecord(records.Record{Kind: lastMatchKind, Key: s.id().key(), Local: true, Until: r.until}, s.Node, current, now)
 		}
 	}
 }
 
-// lastMatchOf returns the stored match of a node, or zero.
 func (g *Gate) lastMatchOf(s subject, now time.Time) (last lastMatch) {
 	const local = true
 	record, found := g.o.Store.Get(lastMatchKind, s.id().key(), local, now)
@@ -71,8 +71,8 @@ func (g *Gate) lastMatchOf(s subject, now time.Time) (last lastMatch) {
 	return last
 }
 
-// downSince returns the latest time at which one of refs went down, or zero if none of them is in down.
-func downSince(down []*endpoint, refs []endpointRef) (latest time.Time) {
+// latestOutage returns the latest time at which one of refs went down, or zero if none of them is in down.
+func latestOutage(down []*endpoint, refs []endpointRef) (latest time.Time) {
 	for _, e := range down {
 		if slices.Contains(refs, e.ref()) && e.DownSince.After(latest) {
 			latest = e.DownSince

@@ -10,14 +10,13 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// This file matches EMQX nodes to their endpoints, in two ways:
+// A [report] says whether an EMQX node has its hooks. This file matches the report's node (subject) to endpoints, in two ways:
 //
 //   - by name: the operator has given the endpoints the node's name, or their container has it in its environment
 //   - by host: the endpoints are the only ones on the node's host, and no other node is known there
 //
 // A wrong match would withhold a healthy node, so a node stays unmatched in any other case.
 
-// endpoint is an endpoint of an upstream, with the hosts that it is on.
 type endpoint struct {
 	balancer.EndpointStatus
 	upstream string
@@ -32,12 +31,12 @@ func (e *endpoint) ref() endpointRef {
 func (e *endpoint) names() []string { return []string{e.Name, e.Node, e.EMQXName} }
 
 // namesAnotherNode reports whether the endpoint has a name such as emqx2@host, while the node of s is emqx1@host. Hosts are not
-// compared, because operators write them in several ways. A name with e.Name before the @ is ignored: for a container, e.Node is
-// CONTAINER@HOST, which only looks like an EMQX name.
+// compared, because operators write them in several ways.
 func (e *endpoint) namesAnotherNode(s subject) bool {
 	return slices.ContainsFunc(e.names(), func(name string) bool {
-		short, _, isFull := strings.Cut(name, "@")
-		return isFull && short != s.shortName() && short != e.Name
+		beforeAt, _, hasAt := strings.Cut(name, "@")
+		isContainerName := beforeAt == e.Name // CONTAINER@HOST only looks like an EMQX name.
+		return hasAt && !isContainerName && beforeAt != s.shortName()
 	})
 }
 
@@ -46,7 +45,7 @@ type candidate struct {
 	report
 	named  []*endpoint // The endpoints that have its name.
 	onHost []*endpoint // The endpoints on its host.
-	rank   int         // The index of that host in the result of [Gate.hostsOfNode]. A lower rank is better evidence.
+	rank   int         // 0 if that host is the best guess (usually from the node's name), 1 if it is the fallback.
 	// mayBeGone means that the node has stopped or may have crashed since its report, so another node may have got its address.
 	mayBeGone bool
 }
@@ -75,7 +74,6 @@ func (g *Gate) matchAll(now time.Time) {
 	g.unmatched = g.findUnmatched(candidates, endpoints)
 }
 
-// candidateOf returns the endpoints that may belong to the node of a report.
 func (g *Gate) candidateOf(r report, byName, byHost map[string][]*endpoint) candidate {
 	c := candidate{report: r}
 	for rank, hosts := range g.hostsOfNode(r) {
@@ -100,7 +98,7 @@ func (g *Gate) candidateOf(r report, byName, byHost map[string][]*endpoint) cand
 }
 
 // ownEndpoints returns the endpoints that have the node's name. In an upstream without any, it returns the endpoints on the node's host,
-// unless another node may be there. It returns nothing if the node may be gone, and another node has a better claim to its named endpoints.
+// unless another node may be there.
 func (c candidate) ownEndpoints(all []candidate) []*endpoint {
 	if len(c.named)+len(c.onHost) == 0 {
 		return nil
@@ -112,13 +110,13 @@ func (c candidate) ownEndpoints(all []candidate) []*endpoint {
 	for _, other := range all {
 		switch {
 		case other.id() == c.id():
-		case overlap(other.named, c.named): // An endpoint matches both nodes by name, as after emqx2@10.0.0.2 was renamed to emqx2@host2.
+		case overlap(other.named, c.named): // As after renaming emqx2@10.0.0.2 to emqx2@host2. Only a node that may be gone yields.
 			if c.mayBeGone && !c.outranks(other) {
 				return nil
 			}
-		case overlap(other.named, byHostOnly):
+		case overlap(other.named, byHostOnly): // A name beats a host.
 			hasRival = true
-		case overlap(other.onHost, byHostOnly):
+		case overlap(other.onHost, byHostOnly): // The better claim wins; in a tie, neither does.
 			hasRival = hasRival || !c.outranks(other)
 		}
 	}
@@ -174,7 +172,6 @@ func withName(endpoints []*endpoint, name string) []*endpoint {
 	return slicesx.Filter(endpoints, func(e *endpoint) bool { return name != "" && slices.Contains(e.names(), name) })
 }
 
-// indexBy lists the endpoints under each of their keys that is not empty.
 func indexBy(endpoints []*endpoint, keys func(*endpoint) []string) map[string][]*endpoint {
 	index := make(map[string][]*endpoint)
 	for _, e := range endpoints {

@@ -18,7 +18,7 @@ const (
 	maxConcurrentQueries = 16
 )
 
-// probeTarget is a node without hooks.
+// probeTarget is a node whose hooks are Missing: it has Unloaded them, or failed to load them.
 type probeTarget struct {
 	report         report
 	endpoints      []endpointRef
@@ -35,12 +35,11 @@ func (g *Gate) probeAll(ctx context.Context) {
 	var targets []probeTarget
 	var replaced []report
 	for s, r := range g.reports {
-		lacksHooks := r.Missing
 		endpointsAreGone := len(g.formerEndpoints[s]) > 0
 		switch {
-		case !lacksHooks, endpointsAreGone && r.Stopped: // There is nothing to find out.
+		case !r.Missing, endpointsAreGone && r.Stopped:
 		case endpointsAreGone && r.wasEverFoundStopped():
-			// The node was found stopped, and later its address responded again. That was a different node, so mark this one as stopped again.
+			// The node stopped, its address responded again, and then it lost its endpoints. Presumably another node took the address.
 			replaced = append(replaced, r)
 		default:
 			targets = append(targets, probeTarget{report: r, endpoints: g.lastEndpoints(s), ignoreResponse: endpointsAreGone})
@@ -48,7 +47,8 @@ func (g *Gate) probeAll(ctx context.Context) {
 	}
 	g.mu.Unlock()
 	for _, r := range replaced {
-		g.storeProbeResult(r, false, time.Now())
+		const runs = false
+		g.storeProbeResult(r, runs, time.Now())
 	}
 	g.probe(ctx, targets)
 }
@@ -123,12 +123,12 @@ func (g *Gate) storeProbeResult(before report, runs bool, now time.Time) {
 	r := g.readReports(now)[before.subject]
 	wasReplaced := !r.Missing || !r.At.Equal(before.At)
 	sameResult := r.Probed && r.Stopped == !runs
-	mustRenew := runs && r.isDueForRenewal(now)
+	mustRenew := runs && r.isDueForRenewal(now) // A running node's report must not expire.
 	if wasReplaced || sameResult && !mustRenew {
 		return
 	}
-	if r.Unloaded && r.Stopped && runs {
-		r.Lapses = now.Add(hookLoadWait) // The node has restarted, and should load its hooks. It stays withheld until Lapses.
+	if hasRestarted := r.Unloaded && r.Stopped && runs; hasRestarted {
+		r.Lapses = now.Add(hookLoadWait) // Until then, the node gets no new clients unless it loads its hooks.
 	}
 	r.Probed, r.Stopped = true, !runs
 	g.writeReport(r, now)

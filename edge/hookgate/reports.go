@@ -35,29 +35,31 @@ const (
 )
 
 // report says whether an EMQX node has its hooks, according to the latest observation by any mqedge process (member). It is stored as a
-// record and gossiped. Other versions read it, so its format must stay compatible.
+// record and gossiped. Other versions read it, so its format must stay compatible. Its life cycle:
+//
+//  1. The node has its hooks: Missing is unset.
+//  2. Missing: without auth hooks, the node is normally withheld (excluded) from new clients. A newer observation can lead back to 1.
+//  3. Retired: the observing member no longer serves the hooks. This alone lifts no exclusion.
+//  4. Ended: usually, the hooks were removed on purpose. Retired is set, and Missing is cleared, because older versions ignore Retired.
 type report struct {
 	subject             // The node. Checks is set for its auth hooks (authenticate, authorize), and unset for its other hooks.
 	Cluster  string     `json:"cluster,omitempty"`
 	Source   netip.Addr `json:"source,omitzero"`    // The address that the node's hook calls come from.
 	At       time.Time  `json:"at,omitzero"`        // The time of the observation.
 	Missing  bool       `json:"missing,omitempty"`  // The node lacks the hooks.
-	Unloaded bool       `json:"unloaded,omitempty"` // It has unloaded them, as opposed to failing to load them.
-	Probed   bool       `json:"probed,omitempty"`   // An edge has probed the node's endpoints since the observation.
-	Stopped  bool       `json:"stopped,omitempty"`  // None of them accepts connections.
+	Unloaded bool       `json:"unloaded,omitempty"` // Missing because the node unloaded them, not because loading failed.
+	Probed   bool       `json:"probed,omitempty"`   // While Missing, an edge has tried to connect to the node.
+	Stopped  bool       `json:"stopped,omitempty"`  // That probe could not connect.
 	Lapses   time.Time  `json:"lapses,omitzero"`    // When the node stops being withheld. Zero means never.
 
 	// Member and Observer are hashes of the process that made the observation, and of its hook upstream. Older versions leave them out.
 	Member   uint32 `json:"member,omitempty"`
 	Observer uint32 `json:"observer,omitempty"`
-	// FirstLoad is when the node first loaded its non-auth hooks, or zero if that was not observed. If it follows an unload of the auth
-	// hooks, the operator has probably replaced those on purpose; see [Gate.retire].
+	// FirstLoad, in a report about non-auth hooks, is when the node first loaded them, or zero if unknown. [Gate.retire] uses it.
 	FirstLoad time.Time `json:"first_load,omitzero"`
 	// Load is the node's latest OnProviderLoaded call to any member. It is zero if that is unknown, and while the hooks are missing.
-	Load exhook.Load `json:"load,omitzero"`
-	// Retired means that the observing process no longer serves the hooks. An exclusion ends only when Missing is cleared too, because older
-	// versions ignore Retired.
-	Retired bool `json:"retired,omitempty"`
+	Load    exhook.Load `json:"load,omitzero"`
+	Retired bool        `json:"retired,omitempty"` // Set in stages 3 and 4.
 	// Replaced means that the report has ended because another node has got the endpoints. Only older versions set it.
 	Replaced bool `json:"replaced,omitempty"`
 	// OnlyAuthorizes means that the hooks include client.authorize, but not client.authenticate. Older versions leave it out.
@@ -68,10 +70,10 @@ type report struct {
 	local bool
 }
 
-// excludes reports whether the node must get no new clients.
+func (r report) lacksAuthHooks() bool { return r.Checks && r.Missing }
+
 func (r report) excludes(now time.Time) bool {
-	lacksAuthHooks := r.Checks && r.Missing
-	return lacksAuthHooks && (r.Lapses.IsZero() || now.Before(r.Lapses))
+	return r.lacksAuthHooks() && (r.Lapses.IsZero() || now.Before(r.Lapses))
 }
 
 // wasEverFoundStopped reports whether a probe has found the node stopped since the observation, even if something responds again by now.
@@ -118,10 +120,9 @@ func (g *Gate) readReports(now time.Time) map[subject]report {
 func (g *Gate) writeReport(r report, now time.Time) {
 	r.until, r.local = now.Add(reportLifetime), !g.isGossiped(r.subject)
 	g.reports[r.subject] = r
-	g.writeRecord(records.Record{Kind: r.kind(), Key: r.key(), Local: r.local, Until: r.until}, r.Node, r, now)
+	g.writeRecord(records.Record{Kind: r.recordKind(), Key: r.recordKey(), Local: r.local, Until: r.until}, r.Node, r, now)
 }
 
-// writeRecord writes a record about a node with a value in JSON, and logs a failure.
 func (g *Gate) writeRecord(record records.Record, node string, value any, now time.Time) {
 	var err error
 	if record.Value, err = json.Marshal(value); err == nil {
@@ -133,7 +134,6 @@ func (g *Gate) writeRecord(record records.Record, node string, value any, now ti
 	}
 }
 
-// isOwnReport reports whether r is based on an observation by this member.
 func (g *Gate) isOwnReport(r report) bool { return r.local || r.Member != 0 && r.Member == g.selfID() }
 
 // selfID identifies this member, also after a restart. It is 0 while the process has no gossip address.

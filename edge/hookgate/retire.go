@@ -10,42 +10,42 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
-// An operator may remove the auth hooks (client.authenticate and client.authorize) on purpose, and the nodes must then not stay excluded
-// from the pools. A report is the stored form of the latest observation of whether a node has its hooks. Each node has up to two: one about
-// its auth hooks, with Checks set, and one about its non-auth hooks. A removal is detected in two stages:
+// A node normally gets no new clients while a [report] says that its auth hooks (authenticate, authorize) are Missing, because it has
+// Unloaded them or failed to load them. If the operator has removed them on purpose, that report must end. It ends when the node loads a
+// list without auth hooks from the hook upstream (observer) that made the report.
 //
-//  1. Retired: the process that made the report no longer serves auth hooks. Only Retired is set, so a node that lacks them stays excluded.
-//  2. Ended: the node is no longer expected to have them. Retired is set and Missing is cleared, which lifts the exclusion.
+// Two weaker signs count only once no node of the cluster has auth hooks:
+//
+//   - The node has unloaded its auth hooks, and then loaded non-auth hooks for the first time.
+//   - The report is Retired, which means that its observer no longer serves auth hooks.
 
-// retire retires or ends the reports about hooks that seem to have been removed.
+// retire ends or retires the reports about hooks that seem to have been removed.
 func (g *Gate) retire(now time.Time) {
 	for _, r := range g.reports {
-		switch isAboutAuthHooks := r.Checks; {
+		switch {
 		case !g.isOwnReport(r) || r.hasEnded():
-		case isAboutAuthHooks:
+		case r.isAboutAuthHooks():
 			g.retireOwn(r, now)
 		case len(g.config.Observers) == 0:
-			g.endReport(r, r.At, now) // This report excludes nothing, but would otherwise cause probes for as long as the node runs.
+			g.endReport(r, r.At, now) // Otherwise [Gate.probeAll] could keep probing the node for as long as it runs.
 		}
 	}
 	hasAuthHooks := g.clustersWithAuthHooks()
 	for _, r := range g.reports {
-		lacksAuthHooks := r.Checks && r.Missing
-		if !lacksAuthHooks || hasAuthHooks[r.clusterID()] {
+		if !r.lacksAuthHooks() || hasAuthHooks[r.clusterID()] {
 			continue
 		}
-		// No node of the cluster has auth hooks any more. If this node unloaded its auth hooks and then first loaded non-auth hooks, the
-		// operator has reconfigured its exhook. Non-auth hooks that it had before belong to a second exhook entry in EMQX, and prove nothing.
-		if nonAuth := g.reports[subject{Node: r.Node, Host: r.Host, Checks: false}]; r.Unloaded && nonAuth.FirstLoad.After(r.At) {
-			g.endReport(r, nonAuth.FirstLoad, now)
+		// Non-auth hooks from before the unload belong to a second exhook entry in EMQX, and prove nothing.
+		nonAuthReport := g.reports[subject{Node: r.Node, Host: r.Host, Checks: false}]
+		if swappedForNonAuthHooks := r.Unloaded && nonAuthReport.FirstLoad.After(r.At); swappedForNonAuthHooks {
+			g.endReport(r, nonAuthReport.FirstLoad, now)
 		} else if r.Retired {
 			g.endReport(r, r.At, now)
 		}
 	}
 }
 
-// retireOwn retires a report of this process if the hook upstream (observer) that made it no longer serves auth hooks. It ends the report
-// instead if the node has since loaded a list without auth hooks from that upstream.
+// retireOwn retires a report of this process if its observer no longer serves auth hooks, or ends it if the node has loaded the new list.
 func (g *Gate) retireOwn(r report, now time.Time) {
 	var loadedAt time.Time
 	madeReport := func(name string) bool { return hash(name) == r.Observer }
@@ -57,17 +57,22 @@ func (g *Gate) retireOwn(r report, now time.Time) {
 		}
 		observed := observer.Observations()
 		i := slices.IndexFunc(observed, func(o exhook.Observation) bool { return o.Node == r.Node })
-		switch {
-		case i < 0:
-			if observer.MayCheckClients() {
-				return // The observer has not seen the node, but may still serve auth hooks.
+		if nodeIsUnknown := i < 0; nodeIsUnknown {
+			if mayServeAuthHooks := observer.MayCheckClients(); mayServeAuthHooks {
+				return
 			}
-		case g.subjectOf(observed[i]).Checks:
-			return // The observer still serves auth hooks to the node.
-		case r.Missing && observed[i].Missing && !observed[i].LoadedAt.After(r.At):
-			return // The observer's list of hooks has changed, but the node has not loaded the new list yet.
-		case observerExists && !observed[i].Missing:
-			loadedAt = observed[i].LoadedAt.Round(0)
+			continue
+		}
+		o := observed[i]
+		if servesAuthHooks := g.subjectOf(o).isAboutAuthHooks(); servesAuthHooks {
+			return
+		}
+		// The observer now offers a list without auth hooks. Wait until the node has fetched it.
+		if loadedNothingSinceReport := r.Missing && o.Missing && !o.LoadedAt.After(r.At); loadedNothingSinceReport {
+			return
+		}
+		if hasListFromSameObserver := observerExists && !o.Missing; hasListFromSameObserver {
+			loadedAt = o.LoadedAt.Round(0)
 		}
 	}
 	switch {
@@ -93,26 +98,24 @@ func (g *Gate) endReportsAtOldAddresses(s subject, o exhook.Observation, observe
 	}
 }
 
-// endReport replaces a report with one that excludes nothing. A deletion would make a member that still has an older observation
-// report it again.
-func (g *Gate) endReport(r report, at, now time.Time) {
-	ended := report{subject: r.subject, Cluster: r.Cluster, Source: r.Source, At: at, Member: r.Member, Observer: r.Observer, Retired: true}
+// endReport replaces a report with a tombstone, so that no process reports an observation from before endedAt again.
+func (g *Gate) endReport(r report, endedAt, now time.Time) {
+	ended := report{
+		subject: r.subject, Cluster: r.Cluster, Source: r.Source, At: endedAt, Member: r.Member, Observer: r.Observer, Retired: true,
+	}
 	g.writeReport(ended, now)
 }
 
-// clusterID identifies an EMQX cluster. Nodes with loopback names cannot form a cluster across hosts.
 type clusterID struct {
 	name string
-	host netip.Addr
+	host netip.Addr // Zero except for names such as emqx@127.0.0.1, which cannot form a cluster across hosts.
 }
 
-func (r report) clusterID() clusterID { return clusterID{r.Cluster, r.Host} }
-
-// clustersWithAuthHooks returns the EMQX clusters in which at least one node has auth hooks.
+func (r report) clusterID() clusterID { return clusterID{name: r.Cluster, host: r.Host} }
 func (g *Gate) clustersWithAuthHooks() map[clusterID]bool {
 	clusters := make(map[clusterID]bool)
 	for _, r := range g.reports {
-		if r.Checks && !r.Missing && !r.Retired {
+		if r.isAboutAuthHooks() && !r.Missing && !r.Retired {
 			clusters[r.clusterID()] = true
 		}
 	}
@@ -126,8 +129,7 @@ func (g *Gate) exHookSeemsRemoved(upstream string, now time.Time) bool {
 	longWithoutHooks := make(map[string]bool) // By address.
 	for s, refs := range g.matched {
 		r := g.reports[s]
-		lacksAuthHooks := r.Checks && r.Missing
-		if lacksAuthHooks && !hasAuthHooks[r.clusterID()] && now.Sub(r.At) >= hookLoadWait {
+		if r.lacksAuthHooks() && !hasAuthHooks[r.clusterID()] && now.Sub(r.At) >= hookLoadWait {
 			for _, ref := range refs {
 				longWithoutHooks[ref.Address] = longWithoutHooks[ref.Address] || ref.Upstream == upstream
 			}

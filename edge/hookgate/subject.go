@@ -8,14 +8,13 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
-// An observation is what this process has seen of an EMQX node's hook calls. It becomes a [report] of whether the node has its hooks.
-// This file decides what a report is about.
+// An observation is what this process has seen of an EMQX node's hook calls. It becomes a [report] of whether the node has its hooks,
+// which is stored as a record.
 //
 // A node is identified by its name. A loopback name such as emqx@127.0.0.1 means a different node on each host. So if mqedge processes
 // (members) gossip between hosts, such a name is qualified by the host that the node's hook calls come from. An address alone identifies no
 // node, because other nodes share or inherit it.
 
-// nodeID identifies an EMQX node; see the fields of [subject].
 type nodeID struct {
 	name string
 	host netip.Addr
@@ -32,24 +31,26 @@ func (id nodeID) key() string {
 // a call of message.publish says nothing about the entry that authenticates.
 type subject struct {
 	Node   string     `json:"node"`
-	Host   netip.Addr `json:"host,omitzero"`    // The host that a loopback name belongs to. It is zero if the name suffices.
+	Host   netip.Addr `json:"host,omitzero"`    // The host of a loopback name. Otherwise zero; see also hostOfCaller.
 	Checks bool       `json:"checks,omitempty"` // The hooks check clients: they include client.authenticate or client.authorize.
 }
 
 func (s subject) id() nodeID { return nodeID{s.Node, s.Host} }
 
+func (s subject) isAboutAuthHooks() bool { return s.Checks }
+
 // authReportKey returns the subject for the same node's auth hooks.
 func (s subject) authReportKey() subject { return subject{Node: s.Node, Host: s.Host, Checks: true} }
 
-// kind returns the kind of the subject's record.
-func (s subject) kind() string {
+// recordKind hides reports with a Host from older versions, which would ignore that field.
+func (s subject) recordKind() string {
 	if s.Host.IsValid() {
 		return HostKind
 	}
 	return Kind
 }
 
-func (s subject) key() string {
+func (s subject) recordKey() string {
 	if s.Checks {
 		return "checks " + s.id().key()
 	}
@@ -62,16 +63,15 @@ func (s subject) shortName() string {
 	return name
 }
 
-// hostInName returns the part of the node's name after the @.
 func (s subject) hostInName() string {
 	_, host, _ := strings.Cut(s.Node, "@")
-	return canonical(host)
+	return canonicalHost(host)
 }
 
 func isLoopbackName(node string) bool { return isLoopback(subject{Node: node}.hostInName()) }
 
-// subjectOf returns what an observation is about. A sidecar that has never reached a hook server does not know the node's hooks. Checks
-// is then taken from the reports about the same EMQX cluster, whose nodes all have the same hooks.
+// subjectOf returns what an observation is about. This process learns the list of hooks from a hook server. Until then, Checks
+// is taken from the reports about the same EMQX cluster, whose nodes all have the same hooks.
 func (g *Gate) subjectOf(o exhook.Observation) subject {
 	s := subject{Node: o.Node, Host: g.hostOfObserved(o), Checks: o.ChecksClients}
 	if !o.HooksKnown {
@@ -82,21 +82,22 @@ func (g *Gate) subjectOf(o exhook.Observation) subject {
 	return s
 }
 
-// hostOfObserved returns the Host of an observation's subject. An observation that was once found to be local stays local. A node may call
-// from a virtual IP address that later leaves this host, and the source would then look remote and change the subject.
+// hostOfObserved returns the Host of an observation's subject. Every step evaluates the observation again, and its source may be a virtual
+// IP address that has since left this host. So an earlier report that found it local decides.
 func (g *Gate) hostOfObserved(o exhook.Observation) netip.Addr {
 	if !isLoopbackName(o.Node) {
 		return netip.Addr{}
 	}
 	asLocal := subject{Node: o.Node, Host: g.gossipAddr().Addr(), Checks: o.ChecksClients}
-	if r, found := g.reports[asLocal]; found && r.At.Equal(o.At) { // r was made from this very observation.
+	r, found := g.reports[asLocal]
+	if wasReportedAsLocal := found && r.At.Equal(o.At); wasReportedAsLocal {
 		return r.Host
 	}
 	return g.hostOfCaller(o.Node, o.Source.Unmap())
 }
 
 // hostOfCaller returns the Host for a node that calls this process from a source address. This host is known to others by its gossip
-// address. The result is zero if no other host gets the report, or if other hosts could not identify the source.
+// address. The result is zero if gossip does not leave this host, or if other hosts could not identify the source.
 func (g *Gate) hostOfCaller(node string, source netip.Addr) netip.Addr {
 	if !isLoopbackName(node) {
 		return netip.Addr{}
@@ -127,5 +128,5 @@ func (g *Gate) isGossiped(s subject) bool {
 
 // isLoopbackNodeOfOtherMember reports whether a node has a loopback name, and is known only from the reports of other members.
 func (g *Gate) isLoopbackNodeOfOtherMember(r report) bool {
-	return r.Host.IsValid() && !g.observed[r.id()] && !g.isOwnReport(r)
+	return r.Host.IsValid() && !g.observedNodes[r.id()] && !g.isOwnReport(r)
 }
