@@ -31,16 +31,19 @@ func (d *day) all() Day {
 	return Day{Mean: d.mean.since(0, every), Min: d.min.since(0, every), Max: d.max.since(0, every)}
 }
 
-// summarise recomputes l's values for the current period, the one that contains the latest sample of recent.
+// summarise recomputes l's values for the current period, the one that contains the latest sample of recent. A timeline has three groups of
+// tracks (listeners, upstreams and calls). A track belongs to one listener or upstream, and has one series of values per metric.
 func (l *timeline) summarise(recent *timeline, pick func(summary) float32) {
-	period, samplesInPeriod := (recent.last-1)/samplesPerPeriod+1, (recent.last-1)%samplesPerPeriod+1
+	// The field last counts from 1: samples in recent, and periods in l.
+	sampleIndex := recent.last - 1
+	period, samplesInPeriod := sampleIndex/samplesPerPeriod+1, sampleIndex%samplesPerPeriod+1
 	if period != l.last && period != l.last+1 {
 		*l = timeline{} // An upgrade has restored only one of l and recent, so their period numbers disagree.
 	}
 	l.last, l.at = period, recent.at.Add(-time.Duration(samplesInPeriod-1)*SampleEvery)
-	for kind, from := range recent.kinds() {
-		to := l.kinds()[kind]
-		for _, t := range *from {
+	for group, sampleTracks := range recent.kinds() {
+		periodTracks := l.kinds()[group]
+		for _, t := range *sampleTracks {
 			values := make([]float32, len(t.series))
 			for series := range values {
 				values[series] = Unknown
@@ -48,9 +51,9 @@ func (l *timeline) summarise(recent *timeline, pick func(summary) float32) {
 					values[series] = pick(s)
 				}
 			}
-			to.put(period, t.name, values)
+			periodTracks.put(period, t.name, values)
 		}
-		to.keepOnly(*from)
+		periodTracks.keepOnly(*sampleTracks) // Drop the tracks that recent no longer has.
 	}
 }
 
