@@ -34,22 +34,24 @@ func ReadCapacity() Capacity {
 	return c
 }
 
-// FitsContainer is [Limits.FitsSuccessor] for a process in another container. That container has its own limits, and shares only the
-// host's memory.
+// FitsContainer returns an error if a new mqedge process in another container, with the limits next, could not take over this process's
+// connections. Its needs are estimated from this process's usage. The host must also have memory for both processes. On success, memory
+// is measured more often for a while, because the handover is about to begin.
 func (l *Limits) FitsContainer(next Capacity) error {
-	s, goUsed := l.measureSuccessor()
-	open := l.files.read()
-	headroom := l.parseMemory.Load() + minOverlap // For parsing the configuration, and for garbage.
+	extraMemory, goUsed := l.measureSuccessor()
+	descriptors := l.files.read()
+	const garbageAllowance = minOverlap
+	headroom := l.parseMemory.Load() + garbageAllowance // parseMemory is for parsing the configuration.
 	needed := Capacity{
-		Memory:   minLimitFor(residentMemory() + uint64(open.open)*socketMemory + headroom),
+		Memory:   minLimitFor(residentMemory() + uint64(descriptors.open)*socketMemory + headroom),
 		GoMemory: minLimitFor(goUsed + headroom),
-		Files:    int(minLimitFor(uint64(open.open + open.reserve()))),
+		Files:    int(minLimitFor(uint64(descriptors.open + descriptors.reserve()))), // The reserve is for health checks, logs and the like.
 	}
 	// Never demand higher limits than this process has, or a full edge could not be replaced.
 	if err := next.covers(needed.atMost(ReadCapacity())); err != nil {
 		return err
 	}
-	if err := s.fitsHost(); err != nil {
+	if err := extraMemory.fitsHost(); err != nil {
 		return err
 	}
 	l.expectHandover()

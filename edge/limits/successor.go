@@ -10,8 +10,9 @@ import (
 	"github.com/mqedge/mqedge/edge/cgroup"
 )
 
-// During an upgrade two processes share the limits, and connections pass from one to the other. Each sets its Go memory
-// limit by what the other uses (see goLimitFor), so what the old one has freed is returned before the new one needs it.
+// During an upgrade, the old process hands its connections over to a new one, its successor, and both share the memory limits. Each
+// subtracts the other's usage from its Go memory limit (see goLimitFor). So as the successor grows, the old process's limit falls, which
+// makes its runtime return freed memory to the kernel.
 const (
 	// handoverTime is how long two processes may take for the handover, with checks every handoverCheckInterval.
 	handoverTime          = 5 * time.Minute
@@ -23,11 +24,14 @@ const (
 	minOverlap     = 8 << 20
 )
 
-// FitsSuccessor returns an error if this process and the next one together would exceed a memory limit, including GOMEMLIMIT. The kernel
-// could then kill either. It collects garbage first, which takes a second for each few gigabytes. On success, it calls expectHandover.
+// FitsSuccessor returns an error if this process and the next one together would exceed the memory of a control group or of the host. The
+// kernel could then kill either. An operator's GOMEMLIMIT is also treated as a budget for both processes together.
+//
+// It collects garbage first, which takes a second for each few gigabytes. On success, it calls expectHandover.
 func (l *Limits) FitsSuccessor() error {
 	s, goUsed := l.measureSuccessor()
-	if !l.options.SetMemoryLimit { // Otherwise Go's limit is set by mqedge, not by the operator.
+	if operatorControlsGoLimit := !l.options.SetMemoryLimit; operatorControlsGoLimit {
+		// baselineGo is the part of the baseline that counts against GOMEMLIMIT.
 		inGo := successor{baseline: l.baselineGo.Load() + l.parseMemory.Load(), overlap: s.overlap}
 		if err := inGo.fits(memory{source: "GOMEMLIMIT", limit: uint64(debug.SetMemoryLimit(-1)), used: goUsed}, maxUsePercent); err != nil {
 			return err
@@ -61,7 +65,7 @@ func (l *Limits) inHandover() bool { return time.Now().UnixNano() < l.handoverUn
 
 // successor is what the next process needs in addition to this one, in bytes.
 type successor struct {
-	baseline uint64 // Before it has connections.
+	baseline uint64 // To start, and to parse the configuration (parseMemory), before it has connections.
 	overlap  uint64 // For connections, while they are handed over.
 }
 
