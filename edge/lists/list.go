@@ -22,26 +22,29 @@ type Options[T any] struct {
 	Key  string // The configuration key, for the log.
 	File string
 	Load func() (*listfile.Content[T], error) // It returns the content of the file, or why the file cannot be read.
-	// Inherited is what the previous process uses, or nil. It stays in use if the file is being rewritten during the upgrade. A large
-	// list is inherited without its Values, so in that case Open fails instead.
+	// Inherited is the list of the previous process in an upgrade, or nil. It is the fallback if the file is being rewritten just then.
+	// A large list is inherited without its Values, so it is no fallback, and Open fails if the file looks incomplete.
 	Inherited *listfile.Content[T]
 	Log       *slog.Logger
 }
 
 // List is a [route.Condition] that matches the values in a file, such as the addresses in a deny_file. While the file is invalid, missing
 // or being rewritten, the previous values stay in use.
+//
+// A file looks incomplete if, for example, it has become empty or a process has it open for writing. It is then held back for holdTime,
+// and longer while it grows. After that it is accepted as it is, if it is valid.
 type List[T any] struct {
 	options Options[T]
 	watcher *watch.Watcher // Only used by Open and Run.
 	values  atomic.Pointer[route.Condition[T]]
 	loading sync.Mutex // It is taken before mu, which is not held while a large file is parsed.
 
-	mu      sync.Mutex
-	key     string
-	inUse   version[T]
-	hold    hold  // The waiting period for a file that looks incomplete.
-	stale   bool  // The log has said that the file is not in use.
-	failure error // Why the file is not in use; nil if it is, or if it may only be unfinished.
+	mu              sync.Mutex
+	key             string
+	inUse           version[T]
+	hold            hold  // The waiting period for a file that looks incomplete.
+	mustLogRecovery bool  // A warning or error was logged, so Run logs a successful load even if the content is unchanged.
+	failure         error // Why the file is not in use; nil if it is, or if it may only be unfinished.
 }
 
 // Open reads the file. Warnings are not logged, because the check of the configuration has reported them.
@@ -56,7 +59,7 @@ func Open[T any](o Options[T]) (*List[T], error) {
 	switch {
 	case err != nil && !errors.Is(err, watch.ErrUnfinished):
 		return nil, err
-	case l.inUse.Values == nil:
+	case l.inUse.Values == nil: // err is ErrUnfinished, and there are no inherited values to fall back on.
 		return nil, fmt.Errorf("%w: upgrade again when %s is complete", err, o.File)
 	}
 	return l, nil
@@ -110,13 +113,13 @@ func (l *List[T]) load(logChange bool) error {
 	info, _ := os.Stat(o.File) // nil if the file has just been removed
 	next := version[T]{content, info}
 	unchanged := l.inUse.Content != nil && content.Mistakes == nil && content.Version == l.inUse.Version
-	if unchanged && !l.stale {
+	if unchanged && !l.mustLogRecovery {
 		l.use(next)
 		return nil
 	}
-	if sign := unfinished(o.File, l.inUse, next); sign != "" {
-		if l.hold.until.IsZero() {
-			l.stale = true
+	if sign := signOfIncompleteness(o.File, l.inUse, next); sign != "" {
+		if holdBegins := l.hold.until.IsZero(); holdBegins {
+			l.mustLogRecovery = true
 			o.Log.Warn("list file may be incomplete; the previous list stays in use for now", "key", l.key, "file", o.File, "reason", sign, "for", holdTime.String())
 		}
 		if l.hold.continues(time.Now(), content.Size) {
@@ -139,14 +142,14 @@ func (l *List[T]) load(logChange bool) error {
 }
 
 func (l *List[T]) use(v version[T]) {
-	l.inUse, l.hold, l.stale, l.failure = v, hold{}, false, nil
+	l.inUse, l.hold, l.mustLogRecovery, l.failure = v, hold{}, false, nil
 	l.values.Store(&v.Values)
 }
 
 func (l *List[T]) report(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.stale, l.failure = true, err
+	l.mustLogRecovery, l.failure = true, err
 	for mistake := range strings.SplitSeq(err.Error(), "\n") {
 		l.options.Log.Error("changed list cannot be used; the previous list stays in use", "key", l.key, "error", mistake)
 	}

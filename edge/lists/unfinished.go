@@ -16,8 +16,8 @@ type version[T any] struct {
 	info os.FileInfo // nil if it is unknown
 }
 
-// unfinished returns the sign that next may be only the beginning of what is being written to the file, or "" if there is none.
-func unfinished[T any](file string, inUse, next version[T]) string {
+// signOfIncompleteness returns the sign that next may be only the beginning of what is being written to the file, or "" if there is none.
+func signOfIncompleteness[T any](file string, inUse, next version[T]) string {
 	switch {
 	case inUse.Content == nil || inUse.Empty: // Empty means without values, so none can be lost.
 		return ""
