@@ -36,7 +36,7 @@ func (r *arrivalReader) recordQuery(now time.Time) { r.lastQuery = now }
 
 // hasArrivalLog reports whether a member is alive, and is an edge of a version that logs its arrivals.
 func (p peer) hasArrivalLog() bool {
-	versionHasLog := p.role == reporting || p.role == independent
+	versionHasLog := p.role == cooperatingEdge || p.role == independentEdge
 	return !p.Dead && versionHasLog
 }
 
@@ -71,7 +71,8 @@ func (r *arrivalReader) fetch(s *snapshot, now time.Time) {
 
 // needsArrivals reports whether this edge has to read the other edges' logs. There are two reasons:
 //   - Evicted clients have not reconnected yet, and a command waits or more clients are to be evicted.
-//   - A client has reconnected, but may have reached another edge first and found no session there. It then has to count as lost.
+//   - A client seems to have resumed its session, but may have got an empty one through another edge just before. Only that edge's log
+//     shows that the real session was lost.
 func (r *arrivalReader) needsArrivals(s *snapshot, now time.Time) bool {
 	commandWaits := now.Sub(r.lastQuery) <= waitIdleTimeout
 	moreToEvict := slices.ContainsFunc(s.evictions, func(e evict.Status) bool { return e.Queued > 0 })
@@ -79,8 +80,12 @@ func (r *arrivalReader) needsArrivals(s *snapshot, now time.Time) bool {
 	if returnsMatter && r.tracker.Expects() {
 		return true
 	}
-	hasUncheckedReturn := func(count evict.Count) bool { return !r.hasReadUntil(count.Returned, now) }
-	return slices.ContainsFunc(r.tracker.Counts(), hasUncheckedReturn)
+	return slices.ContainsFunc(r.tracker.Counts(), func(count evict.Count) bool { return r.hasUncheckedReturn(count, now) })
+}
+
+func (r *arrivalReader) hasUncheckedReturn(count evict.Count, now time.Time) bool {
+	latestReturnTime := count.Returned
+	return !r.hasReadUntil(latestReturnTime, now)
 }
 
 // applyPage decodes a page of another edge's log, and tells the tracker that its clients have connected there. An entry has 8 bytes
@@ -94,8 +99,8 @@ func (r *arrivalReader) applyPage(from string, page *arrivalsPage, now time.Time
 		}
 		clientKey := binary.BigEndian.Uint64(entries)
 		age := time.Duration(binary.BigEndian.Uint64(entries[8:])) * time.Microsecond
-		// The page was made after the request was sent, so this is the earliest time at which the client can have arrived.
-		r.tracker.ArrivedElsewhere(o.arrival(clientKey, page.Sent.Add(-age)), now)
+		earliestArrival := page.Sent.Add(-age) // page.Sent echoes when this edge sent its request. The age was measured later.
+		r.tracker.ArrivedElsewhere(o.arrival(clientKey, earliestArrival), now)
 	}
 	r.advanceCursor(from, page, now)
 }
@@ -124,5 +129,5 @@ func (r *arrivalReader) lacksArrivals(count evict.Count, upstreamEmptied bool, n
 	if awaitsClients && !r.hasReadUntil(freshEnough, now) {
 		return true
 	}
-	return !r.hasReadUntil(count.Returned, now)
+	return r.hasUncheckedReturn(count, now)
 }

@@ -38,8 +38,8 @@ func (r roster) audienceOf(view *intent.View, local bool, now time.Time) audienc
 func (a audience) tooOldToOverride() *Override {
 	o := &Override{TooOld: []string{}}
 	for _, p := range a.edges {
-		versionIsKnown := p.role != undecided // The role record also lists the version's features.
-		if versionIsKnown && !p.knowsForce {
+		versionIsKnown := p.role != justJoined // The role record also lists the version's features.
+		if versionIsKnown && !p.supportsForce {
 			o.TooOld = append(o.TooOld, p.Host)
 		}
 	}

@@ -205,10 +205,10 @@ func (c *Coordinator) ForceReroute(listener string, local bool, now time.Time) (
 func (c *Coordinator) SetShare(r intent.Route, size, inFile int, local bool, now time.Time) (clients int, o Outcome, err error) {
 	var before string
 	o, err = c.runCommand(local, now, func(b *intent.Book) error {
-		before = c.latest.Load().reroute(r.Listener).ID
+		before = c.latest.Load().latestReroute(r.Listener).ID
 		return b.SetShare(r, size, inFile, local)
 	}, func(s *snapshot) {
-		eviction := s.reroute(r.Listener)
+		eviction := s.latestReroute(r.Listener)
 		beganWithCommand := eviction.ID != before
 		if beganWithCommand {
 			clients = eviction.Closed + eviction.Queued

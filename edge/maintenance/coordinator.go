@@ -26,12 +26,12 @@ const (
 // DataPath is the listeners and pools of an edge.
 type DataPath interface {
 	evict.DataPath
-	// View describes them as they are now. It may call successors to learn which upstreams were renamed.
-	View(successors func() intent.Successors) intent.View
+	// View describes them as they are now. It may call renamedUpstreams.
+	View(renamedUpstreams func() intent.Successors) intent.View
 	// Apply applies a state's drains and shares to new connections. It returns a number that changes whenever routes or shares change.
 	Apply(*intent.State) (routes uint64)
-	// CRLVersion is 0 if no listener has a CRL. Otherwise it changes with every new CRL. It need not change if the routes change
-	// too, because a change of the routes already causes a search for revoked certificates.
+	// CRLVersion is 0 if no listener has a CRL. A new CRL changes either this number or Apply's. Both make the reconciler scan the
+	// connections again, and so find revoked certificates.
 	CRLVersion() uint64
 }
 
@@ -77,12 +77,12 @@ type Coordinator struct {
 	// The status uses this snapshot, because during an upgrade the connections that are handed over would seem to have left their endpoints.
 	latestOutsideUpgrade atomic.Pointer[snapshot]
 
-	mu           sync.Mutex // One step or command at a time. It guards the following fields.
-	reconciler   *evict.Reconciler
-	waiter       *waiter           // Collects all edges' reports for `mqedge drain --wait`.
-	reporter     *reporter         // Builds this edge's report.
-	peerArrivals *arrivalReader    // Finds evicted clients that have reconnected through other edges.
-	ackedShares  map[string]uint64 // By route key, the stamp (version) of the share that publishShareAck last acknowledged.
+	mu               sync.Mutex // One step or command at a time. It guards the following fields.
+	reconciler       *evict.Reconciler
+	waiter           *waiter           // Collects all edges' reports for `mqedge drain --wait`.
+	reporter         *reporter         // Builds this edge's report.
+	peerArrivals     *arrivalReader    // Finds evicted clients that have reconnected through other edges.
+	ackedRouteShares map[string]uint64 // By route key, the stamp (version) of the share that publishRouteAck last acknowledged.
 
 	configured       bool
 	startedByUpgrade bool
@@ -108,7 +108,7 @@ type snapshot struct {
 // New returns a coordinator that does nothing until [Coordinator.Configure] is called.
 func New(o Options) *Coordinator {
 	c := &Coordinator{
-		o: o, roster: roster{gossip: o.Peers, store: o.Store}, wake: make(chan struct{}, 1), ackedShares: make(map[string]uint64),
+		o: o, roster: roster{gossip: o.Peers, store: o.Store}, wake: make(chan struct{}, 1), ackedRouteShares: make(map[string]uint64),
 	}
 	c.exchange = newExchange(c, c.roster, o)
 	c.waiter = newWaiter(c.roster, o.Store)
@@ -148,8 +148,7 @@ func (c *Coordinator) Wake() { beat.Wake(c.wake) }
 
 // Run takes steps until ctx ends.
 func (c *Coordinator) Run(ctx context.Context) {
-	// A record of KindAbandonedShare claims that no edge uses a manually set share any more, so edges that join ignore the share. If this
-	// edge still uses the share, it must delete that record at once, not at its next periodic step.
+	// KindAbandonedShare is not an intent, but also needs a step at once: the step objects if this edge still uses that route share.
 	changed, stop := c.o.Store.Subscribe(append(intent.Kinds(), intent.KindAbandonedShare)...)
 	defer stop()
 	timer := time.NewTimer(0)
@@ -179,7 +178,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	}
 }
 
-// nextInterval returns how long Run waits unless it is woken. The more there is to do, the shorter the wait is. c.mu is held.
+// nextInterval returns how long Run waits unless it is woken. c.mu is held.
 func (c *Coordinator) nextInterval() time.Duration {
 	if c.reconciler.Busy() {
 		return closeInterval
@@ -223,7 +222,8 @@ func (c *Coordinator) BannedUntil(clientID, username string, address netip.Addr)
 // intentBook returns an object that reads and writes the intents, given the current listeners and pools.
 func (c *Coordinator) intentBook(now time.Time) *intent.Book {
 	b := &intent.Book{Store: c.o.Store, Now: now, IsRunning: c.roster.isRunning}
-	b.View = c.o.Path.View(b.Successors)
+	renamedUpstreams := b.Successors // This reads the store.
+	b.View = c.o.Path.View(renamedUpstreams)
 	return b
 }
 
@@ -252,22 +252,27 @@ func (c *Coordinator) step(now time.Time) {
 	c.latest.Store(&interim)
 
 	c.tracker.Watch(c.watchedEndpoints(&next.state, process), now)
-	if !process.Upgrading { // The other process may have the connections of an endpoint that seems empty.
+	// Record which nodes seem to have stopped. In an upgrade, the other process may still be connected to them.
+	if !process.Upgrading {
 		c.tracker.NoteStops(next.state.Endpoints, now)
 	}
+	fullyDrainedUpstreams := next.state.Emptied
 	c.reconciler.Reconcile(c.goals(next), evict.Conditions{
-		Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: next.state.Emptied, Endpoints: next.state.Endpoints, Routes: routes,
+		Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: fullyDrainedUpstreams,
+		Endpoints: next.state.Endpoints, Routes: routes,
 	}, now)
+
+	// Publish the results to the status, the log and the other edges.
 	next.evictions = c.reconciler.Evictions()
 	next.remedies = remediesOf(next, c.o.Path)
-	next.live = c.liveMoves(&next.view)
+	next.live = c.liveMoveTotals(&next.view)
 	c.finishEvictions(b, next)
 	c.latest.Store(next)
 	if !process.Upgrading {
 		c.latestOutsideUpgrade.Store(next)
 	}
 	changeLog{c.o.Log}.logChanges(before, next)
-	c.logLive(next)
+	c.logLiveMoves(next)
 	c.publishMemberRecords(next, now)
 	c.peerArrivals.fetch(next, now)
 }
@@ -296,7 +301,7 @@ func (c *Coordinator) countMovesInFlight(s *intent.State) {
 func (c *Coordinator) goals(s *snapshot) []evict.Goal {
 	defaultDuration := s.view.Over
 	goals := evict.Goals(&s.state, defaultDuration)
-	if s.process.Upgrading { // Even a forced move waits, because neither process sees all connections.
+	if s.process.Upgrading { // Even an eviction with --force waits, because neither process sees all connections.
 		for i := range goals {
 			goals[i].Forced = false
 		}

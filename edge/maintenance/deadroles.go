@@ -18,7 +18,7 @@ func (c *Coordinator) copyRolesOfDead(members []Member, now time.Time) {
 		if !m.Dead {
 			continue
 		}
-		stated, _ := c.o.Store.Get(kindRole, m.Name, sharedRecord, now)
+		stated, _ := c.o.Store.Get(kindRole, m.Name, gossipedRecord, now)
 		kept, _ := c.o.Store.Get(kindRole, m.Name, localRecord, now)
 		upToDate := bytes.Equal(kept.Value, stated.Value) && kept.Stamp > stated.Stamp
 		if stated.Applies(now) && !upToDate {

@@ -80,7 +80,7 @@ func (x *Exchange) whyNotAsk(p peer) ReportState {
 		return Unreachable
 	case !x.devices.Encrypted(): // Gossip is unencrypted, and even the request contains client data: the id.
 		return Unencrypted
-	case !p.knowsFind && p.role != undecided:
+	case !p.supportsDeviceSearch && p.role != justJoined:
 		return TooOld
 	}
 	return ""

@@ -14,8 +14,8 @@ import (
 // Independent is the state of an edge that a drain on this edge would not reach, because one of the two does not share drains.
 const Independent ReportState = "independent"
 
-// UnknownEdges replaces the other edges' names in results if this edge has failed to join gossip, and so knows none. It is the
-// configuration key that lists them.
+// UnknownEdges is a placeholder that callers report if this edge has failed to join gossip, and so cannot name the other edges. Its text
+// points the operator to the setting that lists them.
 const UnknownEdges = "gossip.join"
 
 // Fitness is what the health checks of all edges say about a drain's target and about the other endpoints. Commands such as
@@ -58,36 +58,37 @@ type EndpointFitness struct {
 // Fitness asks all edges about their endpoints, and changes nothing. It waits up to responseTimeout. It does not iterate over connections,
 // so it can be called twice a second. With local, only this edge is asked.
 func (x *Exchange) Fitness(ctx context.Context, t intent.Target, local bool, now time.Time) (Fitness, error) {
-	desired := x.coordinator.desired(now)
-	t, err := desired.state.Find(t)
+	current := x.coordinator.desired(now) // Its view is the configuration, and its state has the endpoints with their drains.
+	t, err := current.state.Find(t)
 	if err != nil {
 		return Fitness{}, err
 	}
 	own := x.ownFitness(t, now)
 	own.Edge = x.roster.ownHost()
-	f := Fitness{Node: t.Node, Edges: []EdgeFitness{own}, Alone: !desired.view.Member}
+	f := Fitness{Node: t.Node, Edges: []EdgeFitness{own}, Alone: !current.view.Member}
 	if local || own.State != Complete {
 		return f, nil
 	}
 	servesDevices := slices.ContainsFunc(own.Endpoints, func(e EndpointFitness) bool { return e.Targeted && e.Devices })
-	others := slicesx.Filter(x.roster.peers(now), func(p peer) bool { return p.checksMatter(&desired.view, servesDevices) })
-	f.Edges = append(f.Edges, x.askFitness(ctx, t, others, desired.view.Shared)...)
+	others := slicesx.Filter(x.roster.peers(now), func(p peer) bool { return p.checksMatter(&current.view, servesDevices) })
+	f.Edges = append(f.Edges, x.askFitness(ctx, t, others, current.view.Shared)...)
 	return f, nil
 }
 
 // checksMatter reports whether a member's health checks count for a target. own describes this process.
 func (p peer) checksMatter(own *intent.View, targetServesDevices bool) bool {
 	switch {
-	case p.Forgotten, p.role == presumedAgent:
+	case p.Forgotten, p.role == presumedAgent: // An operator has declared it gone for good, or it is probably not an edge.
 		return false
 	case !p.hooksOnly: // The member may have MQTT clients.
 		return true
 	case own.NoDevices: // Both only balance hook calls.
 		return true
 	}
-	// This edge has MQTT clients, but the member only balances hook calls. Its checks count only for a hook server, and only if this edge's
-	// commands reach it.
-	return !targetServesDevices && own.Shared && p.obeysCommands()
+	// This edge has MQTT clients, but the member only balances hook calls. It matters only if the drain changes where those calls go.
+	targetIsHookServer := !targetServesDevices
+	sendsDrainsToOthers := own.Shared
+	return targetIsHookServer && sendsDrainsToOthers && p.obeysCommands()
 }
 
 // askFitness returns one result per peer, even if the peer cannot be asked or does not respond.
@@ -101,11 +102,11 @@ func (x *Exchange) askFitness(ctx context.Context, t intent.Target, peers []peer
 		switch {
 		case p.Dead:
 			results[i].State = Unreachable
-		case p.role == undecided: // It may yet turn out to be an agent.
+		case p.role == justJoined: // It may yet turn out to be an agent.
 			results[i].State = Silent
-		case !sharesDrains, p.role == independent:
+		case !sharesDrains, p.role == independentEdge:
 			results[i].State = Independent
-		case !p.knowsFitness:
+		case !p.supportsFitness:
 			results[i].State = TooOld
 		default:
 			members, asked = append(members, p.Name), append(asked, &results[i])
@@ -124,12 +125,12 @@ func (x *Exchange) serveFitness(r *targetRequest, now time.Time) *exchangeRespon
 }
 
 func (x *Exchange) ownFitness(t intent.Target, now time.Time) EdgeFitness {
-	desired := x.coordinator.desired(now)
-	if !desired.active {
+	current := x.coordinator.desired(now)
+	if !current.active { // The process is not configured yet, or has handed over to the next one.
 		return EdgeFitness{State: Upgrading}
 	}
-	state := desired.state
-	inTarget := state.Drains.Means(t) // A predicate for the target's endpoints.
+	state := current.state
+	inTarget := state.Drains.Means(t)
 	doubtful := endpointsOf(state.Doubtful(t))
 	var endpoints []EndpointFitness
 	for _, e := range state.Endpoints {

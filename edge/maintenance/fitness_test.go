@@ -16,7 +16,7 @@ func TestTheChecksOfAnAgentCountOnlyForHookServers(t *testing.T) {
 	}{
 		"an edge":                    {edge, peer{}, true, true},
 		"a dead edge":                {edge, peer{Member: dead}, true, true},
-		"an independent edge":        {edge, peer{role: independent}, true, true},
+		"an independent edge":        {edge, peer{role: independentEdge}, true, true},
 		"a forgotten edge":           {edge, peer{Member: Member{Dead: true, Forgotten: true}}, false, false},
 		"an old agent":               {edge, peer{role: presumedAgent}, false, false},
 		"an agent with hooks":        {edge, peer{hooksOnly: true}, false, true},

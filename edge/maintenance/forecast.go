@@ -144,7 +144,7 @@ func (x *Exchange) Forecast(ctx context.Context, t intent.Target, local bool, no
 	f.Edges[0].Edge = a.self
 	var asked []peer
 	for _, p := range a.edges {
-		if p.role == legacy {
+		if p.role == legacyEdge {
 			f.Edges = append(f.Edges, EdgeForecast{Edge: p.Host, State: TooOld})
 		} else {
 			asked = append(asked, p)

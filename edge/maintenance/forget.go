@@ -27,18 +27,20 @@ func (r roster) laggards(now time.Time) Laggards {
 	members := r.gossip.Members()
 	others := members[min(1, len(members)):] // The first member is this process.
 	for _, m := range others {
-		stated, _ := r.statedRole(m, now)
-		supportsForget := stated.Forget
-		p, mayBeEdge := r.peerOf(m, now)
+		features, _ := r.statedRole(m, now)
+		supportsForget := features.Forget
+		p, mayBeEdge := r.peerOf(m, now) // mayBeEdge is false if m says that it is an agent. Old versions do not say.
+		versionUnknown := mayBeEdge && p.role == justJoined
+		probablyAgent := !mayBeEdge || p.role == presumedAgent
 		mayHaveMQTTClients := mayBeEdge && !p.hooksOnly
 		switch {
-		case mayHaveMQTTClients && p.isUnreachableEdge():
+		case mayHaveMQTTClients && p.isUnreachableEdge(): // Gossip has declared it dead, but it may only be cut off.
 			l.Unreachable = append(l.Unreachable, m.Host)
-		case m.Dead || supportsForget || p.role == undecided: // Not known to lag.
-		case mayBeEdge && p.role != presumedAgent:
-			l.TooOld = append(l.TooOld, m.Host)
-		default:
+		case m.Dead || supportsForget || versionUnknown: // Not known to lag.
+		case probablyAgent:
 			l.TooOldAgents = append(l.TooOldAgents, m.Host)
+		default:
+			l.TooOld = append(l.TooOld, m.Host)
 		}
 	}
 	return l

@@ -44,27 +44,28 @@ func (c *Coordinator) MissingSessions() []served.Arrival { return c.arrivals.wit
 // result.
 func (c *Coordinator) RestoreMissingSessions(missing []served.Arrival, now time.Time) {
 	for _, a := range missing {
-		c.arrivals.add(a)
-		// A login counts as a reconnect if it is later than the evicted connection's accept time. The handover may have shifted that time,
-		// so backdate the login. Otherwise the evicted connection's own login could count as a reconnect.
+		c.arrivals.add(a) // Other edges read this log.
+		// The tracker takes a login after a connection's accept time for a reconnect. Inherited accept times are imprecise, so backdate the
+		// login: a connection's own login must not look like a reconnect.
 		a.At = a.At.Add(-maxAcceptTimeShift)
 		c.tracker.ArrivedElsewhere(a, now) // That is, in the previous process.
 	}
 }
 
-// EmptySessions returns the sessions that failed live moves have left empty, for the next process.
+// EmptySessions returns, by client key, the empty sessions that were created on new nodes when live moves failed. The next process needs
+// them to recognize a misleading Session Present.
 func (c *Coordinator) EmptySessions(now time.Time) map[uint64]evict.EmptySession {
 	c.Step(now) // This collects the results of the latest moves.
 	return c.tracker.EmptySessions()
 }
 
 // RestoreEmptySessions takes the result of [Coordinator.EmptySessions] from the previous process. Call it before
-// [Coordinator.RestoreMissingSessions].
+// [Coordinator.RestoreMissingSessions], which consults them.
 func (c *Coordinator) RestoreEmptySessions(sessions map[uint64]evict.EmptySession) {
 	c.tracker.AddEmptySessions(sessions)
 }
 
-// MoveResults returns the latest counts of live moves, for the next process.
+// MoveResults returns the counts of live moves for the next process, including the moves that have ended since [Coordinator.HandOver].
 func (c *Coordinator) MoveResults(now time.Time) evict.Results {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -24,10 +24,9 @@ type Kicking struct {
 	Matching int         `json:"matching"`        // The sum for all edges.
 	Ban      *intent.Ban `json:"block,omitempty"` // It is nil in a dry run, and if the clients can connect again.
 	// Edges has this edge first, and then the others that the kick concerns.
-	Edges []EdgeKick `json:"edges"`
-	// These are as in [Progress].
-	Uncounted      []string `json:"uncounted"`
-	PresumedAgents []string `json:"presumed_agents,omitempty"`
+	Edges          []EdgeKick `json:"edges"`
+	Uncounted      []string   `json:"uncounted"`                 // The hosts of the edges that the kick does not reach.
+	PresumedAgents []string   `json:"presumed_agents,omitempty"` // Hosts that seem to be agents, but are too old to say.
 }
 
 // EdgeKick is the result of a kick on one edge. [Complete] means that the edge has counted its clients and, except in a dry run, applied
@@ -60,14 +59,16 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 		return k, ctx.Err()
 	}
 	var record records.Record
-	k.Outcome, err = c.runCommand(o.Local, time.Now(), func(b *intent.Book) (err error) {
-		record, err = b.Kick(f, o.Lasts, o.Local)
+	storeKick := func(commands *intent.Book) (err error) {
+		record, err = commands.Kick(f, o.Lasts, o.Local)
 		return err
-	}, func(s *snapshot) {
+	}
+	readBan := func(s *snapshot) {
 		if ban, found := s.state.Bans.Of(f); found && o.Lasts > 0 {
 			k.Ban = &ban
 		}
-	})
+	}
+	k.Outcome, err = c.runCommand(o.Local, time.Now(), storeKick, readBan) // Applying the stored kick closes this edge's connections.
 	if err != nil {
 		return Kicking{}, err
 	}
@@ -93,8 +94,8 @@ func (x *Exchange) countGroup(ctx context.Context, f group.Filter, b *intent.Boo
 	k.Edges[0].Matching, k.Edges[0].State = x.countMatching(f)
 	var tooOld []EdgeKick
 	for _, p := range a.edges {
-		mayKnowGroups := p.knowsGroups || p.role == undecided
-		if !mayKnowGroups {
+		maySupportKick := p.supportsGroupKicks || p.role == justJoined // A new member's version is not known yet.
+		if !maySupportKick {
 			tooOld = append(tooOld, EdgeKick{Edge: p.Host, State: TooOld})
 			continue
 		}
@@ -154,10 +155,11 @@ func (c *Coordinator) applyKick(r records.Record, now time.Time) ReportState {
 	}
 	c.o.Store.Merge(r, now)
 	c.step(now)
-	stored, found := c.o.Store.Get(r.Kind, r.Key, sharedRecord, now)
+	stored, found := c.o.Store.Get(r.Kind, r.Key, gossipedRecord, now)
 	inForce := found && stored.Applies(now)
-	if !inForce || !c.latest.Load().view.Shared {
+	obeysOtherEdges := c.latest.Load().view.Shared
+	if !inForce || !obeysOtherEdges {
 		return Unaware
 	}
-	return c.completenessLocked()
+	return c.completeOrUpgradingLocked()
 }

@@ -26,8 +26,8 @@ type LiveMoves struct {
 	stats evict.LiveStats
 }
 
-// liveMoves describes the upstreams that move clients live. c.mu is held.
-func (c *Coordinator) liveMoves(v *intent.View) (all []LiveMoves) {
+// liveMoveTotals describes the upstreams that move clients live. c.mu is held.
+func (c *Coordinator) liveMoveTotals(v *intent.View) (all []LiveMoves) {
 	totals := c.reconciler.LiveTotals()
 	for _, u := range v.Upstreams {
 		if !c.o.Path.MovesLive(u.Name) {
@@ -42,8 +42,8 @@ func (c *Coordinator) liveMoves(v *intent.View) (all []LiveMoves) {
 	return all
 }
 
-// logLive logs the nodes newly found to end sessions with expiry 0 at a takeover, and the result of each ended eviction. c.mu is held.
-func (c *Coordinator) logLive(next *snapshot) {
+// logLiveMoves logs the nodes newly found to end sessions with expiry 0 at a takeover, and the result of each ended eviction. c.mu is held.
+func (c *Coordinator) logLiveMoves(next *snapshot) {
 	for _, node := range c.reconciler.NewEndingNodes() {
 		c.o.Log.Warn("node ends sessions with expiry 0 at a takeover, as EMQX 6 does; such clients reconnect unless their upstream has live_move.grace: 1s",
 			"node", balancer.LogName(node))

@@ -78,9 +78,10 @@ func sameDrain(a, b *intent.Drain) bool {
 	return a.Stamp == b.Stamp
 }
 
-// logDroppedShares logs that the edge uses a route's configured share (percentage) instead of one from `mqedge route`. That command's share
-// ends when a configuration file changes the percentage, and a rollback does not revive it. The operator intends that. But it also happens
-// if an edge restarts without its state file while the other edges have a different configuration, and then only this line explains it.
+// logDroppedShares logs that the edge ignores a route's share (percentage) from `mqedge route`, which may surprise the operator.
+//
+// For example, the configuration file says 10%, and the command overrides that with 50%. The edges then load a "different file" with 20%,
+// which ends the override. An edge that later loads the 10% file, in a rollback or a restart without its state file, uses 10%.
 func (l changeLog) logDroppedShares(before, next []intent.Route) {
 	for _, route := range next {
 		if !slices.Contains(before, route) {

@@ -39,7 +39,7 @@ func (c *Coordinator) Collect(out chan<- prometheus.Metric) {
 		collectLive(out, l.Upstream, l.stats)
 	}
 	for _, l := range s.view.Listeners {
-		left := s.reroute(l.Name).Queued
+		left := s.latestReroute(l.Name).Queued
 		if !l.Routed && left == 0 {
 			continue
 		}

@@ -11,7 +11,7 @@ import (
 // targetsFor returns the targets to ask another edge about, in place of t. A version that cannot drain by node name would find no clients
 // for a node, and report that it is done. So such an edge is asked about each of the node's endpoints.
 func targetsFor(p peer, s *intent.State, t intent.Target) []intent.Target {
-	if p.knowsNodes {
+	if p.supportsDrainByNode {
 		return []intent.Target{t}
 	}
 	return s.WithoutNodes(t)

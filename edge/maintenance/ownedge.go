@@ -51,14 +51,14 @@ func (c *Coordinator) desired(now time.Time) desiredState {
 func (c *Coordinator) completeness() ReportState {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.completenessLocked()
+	return c.completeOrUpgradingLocked()
 }
 
 // connections returns the connections of this process, and whether they are all connections of the edge.
 func (c *Coordinator) connections() (iter.Seq[served.Conn], ReportState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.o.Path.Conns(), c.completenessLocked()
+	return c.o.Path.Conns(), c.completeOrUpgradingLocked()
 }
 
 // simulateDrain describes the drain of a target, and changes nothing.
@@ -68,7 +68,7 @@ func (c *Coordinator) simulateDrain(t intent.Target, now time.Time) simulatedDra
 	state := c.intentBook(now).Desired()
 	return simulatedDrain{
 		conns:    c.o.Path.Conns(),
-		state:    c.completenessLocked(),
+		state:    c.completeOrUpgradingLocked(),
 		limits:   c.moveLimitsOf(t, &state, now),
 		doubtful: endpointsOf(state.Doubtful(t)),
 	}
@@ -96,8 +96,8 @@ func (c *Coordinator) moveLimitsOf(t intent.Target, state *intent.State, now tim
 	return limits
 }
 
-// completenessLocked is completeness for a caller that holds c.mu.
-func (c *Coordinator) completenessLocked() ReportState {
+// completeOrUpgradingLocked is completeness for a caller that holds c.mu.
+func (c *Coordinator) completeOrUpgradingLocked() ReportState {
 	if !c.isActive() || c.o.Process().mayLackConnections() {
 		return Upgrading
 	}

@@ -35,18 +35,18 @@ const (
 	remainingInterval = 2 * time.Second
 	// maxRemainingEndpoints is the number of endpoints that fit into a record of kindRemaining.
 	maxRemainingEndpoints = 28
-	shareAckTimeout       = 2 * time.Second
+	routeAckTimeout       = 2 * time.Second
 	// newMemberGrace is how long the role of a member may take to arrive after the member itself.
 	newMemberGrace = 3 * time.Second
 )
 
-// The values of the local parameter of [records.Store.Get]. Gossip carries only shared records.
+// The values of the local parameter of [records.Store.Get].
 const (
-	localRecord  = true
-	sharedRecord = false
+	localRecord    = true
+	gossipedRecord = false
 )
 
-// Kinds returns the kinds of all shared records of maintenance.
+// Kinds returns the kinds of all gossiped records of maintenance.
 func Kinds() []string { return append(intent.Kinds(), kindRole, kindRemaining, kindEvicting) }
 
 // Peers is the gossip cluster.
@@ -68,7 +68,7 @@ type Member struct {
 
 type roleValue struct {
 	Edge    bool `json:"edge"`    // It has upstreams.
-	Shares  bool `json:"shares"`  // It shares commands with other edges, and so obeys theirs.
+	Shares  bool `json:"shares"`  // It obeys other edges' commands. This is unrelated to a route's share.
 	Nodes   bool `json:"nodes"`   // Its version can drain by node name.
 	Groups  bool `json:"groups"`  // Its version can kick and ban groups of clients.
 	Force   bool `json:"force"`   // Its version can force a move, and cancel a rebalance.
@@ -93,11 +93,11 @@ type evictingValue struct {
 type role uint8
 
 const (
-	reporting     role = iota // An edge that applies other edges' drains, and responds to queries about their progress.
-	independent               // An edge that ignores other edges' commands, because its setting gossip.share lacks drains.
-	legacy                    // An edge that is too old to respond to queries.
-	presumedAgent             // It announces endpoints, and its version does not say whether it is an edge too.
-	undecided                 // It has only just appeared, and its role record may still arrive.
+	cooperatingEdge role = iota // An edge that applies other edges' drains, and responds to queries about their progress.
+	independentEdge             // An edge that ignores other edges' commands, because its setting gossip.share lacks drains.
+	legacyEdge                  // An edge that is too old to respond to queries.
+	presumedAgent               // It announces endpoints, and its version does not say whether it is an edge too.
+	justJoined                  // It has only just appeared, and its role record may still arrive.
 )
 
 // peer is another member that is an edge, or may be one.
@@ -106,13 +106,13 @@ type peer struct {
 	role      role
 	remaining map[string]int // Connections to drained endpoints, by endpointHash. Nil if it has no record of kindRemaining.
 
-	knowsNodes, knowsGroups, knowsForce, knowsFind, knowsFitness bool
+	supportsDrainByNode, supportsGroupKicks, supportsForce, supportsDeviceSearch, supportsFitness bool
 
 	hooksOnly bool // It has upstreams only for hooks.
 }
 
 // obeysCommands reports whether a member is alive, and is not known to ignore the commands of other edges.
-func (p peer) obeysCommands() bool { return !p.Dead && p.role != independent }
+func (p peer) obeysCommands() bool { return !p.Dead && p.role != independentEdge }
 
 // isUnreachableEdge reports whether a member is dead to gossip, but may still serve clients.
 func (p peer) isUnreachableEdge() bool { return p.Dead && !p.Forgotten && p.role != presumedAgent }
@@ -121,9 +121,9 @@ func containsPeer(peers []peer, name string) bool {
 	return slices.ContainsFunc(peers, func(p peer) bool { return p.Name == name })
 }
 
-// readRecord returns the value of a shared record, as far as this version understands it.
+// readRecord returns the value of a gossiped record, as far as this version understands it.
 func readRecord[T any](s *records.Store, kind, key string, now time.Time) (value T, found bool) {
-	r, found := s.Get(kind, key, sharedRecord, now)
+	r, found := s.Get(kind, key, gossipedRecord, now)
 	if !found || !r.Applies(now) {
 		return value, false
 	}
@@ -140,44 +140,45 @@ func (c *Coordinator) publishMemberRecords(s *snapshot, now time.Time) {
 	if len(members) == 0 {
 		return
 	}
-	c.copyRolesOfDead(members, now)
+	c.copyRolesOfDead(members, now) // Dead members cannot renew their role records.
 	self := members[0].Name
 	isEdge := len(s.view.Upstreams) > 0
+	obeysOtherEdges := s.view.Shared
 	stated := roleValue{
-		Edge: isEdge, Shares: s.view.Shared, NoDevices: s.view.NoDevices,
+		Edge: isEdge, Shares: obeysOtherEdges, NoDevices: s.view.NoDevices,
 		Nodes: true, Groups: true, Force: true, Forget: true, Find: true, Fitness: true,
 	}
 	c.publishRecord(kindRole, self, stated, 0, now)
-	obeysCommands := isEdge && s.view.Shared
-	if !obeysCommands || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
+	publishesProgress := isEdge && obeysOtherEdges
+	if !publishesProgress || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
 		return
 	}
 	c.publishRecord(kindRemaining, self, remainingConnections(&s.state), remainingInterval, now)
 	for _, l := range s.view.Listeners {
 		for _, r := range l.Routes {
 			if r.Settable {
-				c.publishShareAck(s, self, intent.Route{Listener: l.Name, Upstream: r.Upstream}, now)
+				c.publishRouteAck(s, self, intent.Route{Listener: l.Name, Upstream: r.Upstream}, now)
 			}
 		}
 	}
 }
 
-// publishShareAck tells the other edges that this edge has applied the latest cluster-wide `mqedge route` command for a route, and how
+// publishRouteAck tells the other edges that this edge has applied the latest cluster-wide `mqedge route` command for a route, and how
 // many clients it evicts as a result. It does so once per command. c.mu is held.
-func (c *Coordinator) publishShareAck(s *snapshot, self string, route intent.Route, now time.Time) {
+func (c *Coordinator) publishRouteAck(s *snapshot, self string, route intent.Route, now time.Time) {
 	key := route.Key()
-	share, found := c.o.Store.Get(intent.KindShare, key, sharedRecord, now)
+	share, found := c.o.Store.Get(intent.KindShare, key, gossipedRecord, now)
 	if !found {
 		return
 	}
-	alreadyPublished := c.ackedShares[key] == share.Stamp
+	alreadyPublished := c.ackedRouteShares[key] == share.Stamp
 	if alreadyPublished {
 		return
 	}
-	c.ackedShares[key] = share.Stamp
+	c.ackedRouteShares[key] = share.Stamp
 	value := evictingValue{Route: key, Stamp: share.Stamp}
-	eviction := s.reroute(route.Listener)
-	causedByThisCommand := eviction.Began.Equal(now) // Older evictions belong to earlier changes.
+	eviction := s.latestReroute(route.Listener)
+	causedByThisCommand := eviction.Began.Equal(now) // One step begins the eviction and calls this, with the same now.
 	if causedByThisCommand {
 		value.Clients = eviction.Closed + eviction.Queued
 	}
@@ -188,7 +189,7 @@ func (c *Coordinator) publishShareAck(s *snapshot, self string, route intent.Rou
 // per minInterval.
 func (c *Coordinator) publishRecord(kind, self string, value any, minInterval time.Duration, now time.Time) {
 	data, _ := json.Marshal(value) // This cannot fail for these types.
-	if r, found := c.o.Store.Get(kind, self, sharedRecord, now); found {
+	if r, found := c.o.Store.Get(kind, self, gossipedRecord, now); found {
 		age := memberRecordTTL - r.Until.Sub(now)
 		tooSoon := age < minInterval
 		upToDate := age < memberRecordTTL/3 && bytes.Equal(r.Value, data)
@@ -219,14 +220,14 @@ func remainingConnections(s *intent.State) (v remainingValue) {
 }
 
 // AwaitFollowers waits until the other edges (the followers) have acknowledged the latest `mqedge route` command for a route. It returns
-// how many have, and how many clients they evict. It gives up after shareAckTimeout, because edges without the route never acknowledge.
+// how many have, and how many clients they evict. It gives up after routeAckTimeout, because edges without the route never acknowledge.
 func (c *Coordinator) AwaitFollowers(ctx context.Context, route intent.Route) (edges, clients int) {
 	changed, stop := c.o.Store.Subscribe(kindEvicting)
 	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, shareAckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, routeAckTimeout)
 	defer cancel()
 	for {
-		edges, clients, allAcked := c.countShareAcks(route, time.Now())
+		edges, clients, allAcked := c.countRouteAcks(route, time.Now())
 		if allAcked || ctx.Err() != nil {
 			return edges, clients
 		}
@@ -237,10 +238,11 @@ func (c *Coordinator) AwaitFollowers(ctx context.Context, route intent.Route) (e
 	}
 }
 
-// countShareAcks returns the current result for AwaitFollowers. allAcked is false while an expected acknowledgement is missing.
-func (c *Coordinator) countShareAcks(route intent.Route, now time.Time) (edges, clients int, allAcked bool) {
-	share, found := c.o.Store.Get(intent.KindShare, route.Key(), sharedRecord, now)
-	if !found || !c.latest.Load().view.Shared {
+// countRouteAcks returns the current result for AwaitFollowers. allAcked is false while an expected acknowledgement is missing.
+func (c *Coordinator) countRouteAcks(route intent.Route, now time.Time) (edges, clients int, allAcked bool) {
+	share, found := c.o.Store.Get(intent.KindShare, route.Key(), gossipedRecord, now)
+	gossipsCommands := c.latest.Load().view.Shared
+	if !found || !gossipsCommands {
 		return 0, 0, true
 	}
 	allAcked = true

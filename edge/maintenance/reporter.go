@@ -25,8 +25,7 @@ type commandRecord struct{ known, ended bool }
 // report returns the report of this edge. It is complete only if the command is in force here, and no connection or lost session can have been
 // overlooked.
 func (rp *reporter) report(command intent.Command, s *snapshot, record commandRecord, now time.Time) Report {
-	// Means returns a predicate on Subjects. A Subject is an endpoint's Place (upstream and address) with its names.
-	inTarget := s.state.Drains.Means(command.Target)
+	inTarget := s.state.Drains.Means(command.Target) // It reports whether an endpoint, given as a Subject, belongs to the target.
 
 	r := Report{State: Complete, Run: rp.runID, NoticesLosses: true}
 	r.addEndpoints(s, command)
@@ -69,7 +68,7 @@ func (r *Report) addEndpoints(s *snapshot, command intent.Command) {
 	}
 	if e, found := findInOtherUpstream(s, command.Target); found {
 		r.Connections += e.Connections
-		// The operator reads this on the edge that got the command, so "another edge" is this one.
+		// Paused is how the operator learns why the wait cannot end. The text is shown on a different edge, so it calls this one "another edge".
 		r.Paused = "another edge has " + e.Address + " in the upstream " + e.Upstream + ", which is not drained; use --host"
 	}
 }
@@ -86,7 +85,8 @@ func findInOtherUpstream(s *snapshot, t intent.Target) (intent.EndpointState, bo
 		if !hasClientsAtAddress {
 			continue
 		}
-		if inTarget := s.state.Drains.Means(t); !inTarget(e.Subject()) {
+		inTarget := s.state.Drains.Means(t) // The target may match under a former name of e's upstream.
+		if !inTarget(e.Subject()) {
 			return e, true
 		}
 	}
@@ -106,7 +106,7 @@ func (r *Report) addPauses(s *snapshot, inTarget func(intent.Subject) bool) {
 	}
 }
 
-// addEvictedClients adds what has become of the clients that were evicted from the target's endpoints; [Report] explains the counts.
+// addEvictedClients adds what has become of the clients that were evicted from the target's endpoints.
 // checking is true while the counts may be wrong: this edge has yet to read which clients have reconnected through other edges, or is still
 // testing whether an endpoint keeps sessions.
 func (rp *reporter) addEvictedClients(r *Report, s *snapshot, inTarget func(intent.Subject) bool, now time.Time) (checking bool) {
@@ -117,21 +117,22 @@ func (rp *reporter) addEvictedClients(r *Report, s *snapshot, inTarget func(inte
 		if count.Results != nil {
 			r.Evicted.addAll(count.Results.Moved, count.Results.Fallbacks)
 		}
-		r.Opaque += count.Opaque
+		r.Opaque += count.Opaque // Unparsed connections, which may have had a session.
 		r.Closed += count.Closed
 		r.Stopped = r.Stopped || !count.Stopped.IsZero()
-		upstreamEmptied := slices.Contains(s.state.Emptied, count.Upstream)
-		if upstreamEmptied {
-			r.Stranded += count.Away
+		notReconnected := count.Away
+		allEndpointsDrained := slices.Contains(s.state.Emptied, count.Upstream)
+		if allEndpointsDrained { // The clients cannot reconnect, so nobody waits for them.
+			r.Stranded += notReconnected
 		} else {
-			r.Away += count.Away
+			r.Away += notReconnected
 		}
-		checking = checking || rp.peerArrivals.lacksArrivals(count, upstreamEmptied, now)
+		checking = checking || rp.peerArrivals.lacksArrivals(count, allEndpointsDrained, now)
 
 		hasLost, known := rp.hasLostSessions(count)
 		if hasLost {
 			r.Lost = addCounts(r.Lost, count.Lost)
-			r.Late = addCounts(r.Late, count.Late)
+			r.Late = addCounts(r.Late, count.Late)          // These reconnected after their old node had stopped.
 			r.Away += total(count.Lost) + total(count.Late) // Away counts every session that was not resumed.
 		}
 		checking = checking || !known

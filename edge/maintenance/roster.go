@@ -45,39 +45,41 @@ func (r roster) peers(now time.Time) (peers []peer) {
 // peerOf describes a member by the records that it has published. mayBeEdge is false only if the member says that it is not an edge.
 func (r roster) peerOf(m Member, now time.Time) (p peer, mayBeEdge bool) {
 	p = peer{Member: m}
-	edge, publishesRemaining := readRecord[remainingValue](r.store, kindRemaining, m.Name, now)
-	p.remaining = edge.Left
+	drainProgress, publishesRemaining := readRecord[remainingValue](r.store, kindRemaining, m.Name, now)
+	p.remaining = drainProgress.Left // The member's remaining connections to drained endpoints.
 	if publishesRemaining && p.remaining == nil {
-		p.remaining = map[string]int{} // Nil would mean that the member does not publish its connections to drained endpoints.
+		p.remaining = map[string]int{} // Nil would mean "not published".
 	}
 	stated, hasRoleRecord := r.statedRole(m, now)
-	p.knowsFind, p.hooksOnly = stated.Find, stated.NoDevices
+	p.hooksOnly = stated.NoDevices
+	p.supportsDeviceSearch = stated.Find // A search for a device also asks edges that ignore commands.
+	obeysOtherEdges := stated.Shares
 	switch {
 	case !hasRoleRecord:
 		p.role = presumeRole(m, publishesRemaining, now)
 	case !stated.Edge:
 		return peer{}, false
-	case stated.Shares: // It obeys other edges' commands.
-		p.role = reporting
-		p.knowsNodes = stated.Nodes
-		p.knowsGroups = stated.Groups
-		p.knowsForce = stated.Force
-		p.knowsFitness = stated.Fitness
+	case obeysOtherEdges:
+		p.role = cooperatingEdge
+		p.supportsDrainByNode = stated.Nodes
+		p.supportsGroupKicks = stated.Groups
+		p.supportsForce = stated.Force
+		p.supportsFitness = stated.Fitness
 	default:
-		p.role = independent
+		p.role = independentEdge
 	}
 	return p, true
 }
 
-// presumeRole guesses the role of a member without a role record. Such a member has just joined, or runs an older version.
+// presumeRole guesses the role of a member without a role record. Such a member has just joined, or runs an older (legacy) version.
 func presumeRole(m Member, publishesRemaining bool, now time.Time) role {
 	switch {
 	case now.Sub(m.Since) < newMemberGrace:
-		return undecided
+		return justJoined
 	case publishesRemaining:
-		return legacy
+		return legacyEdge
 	case !m.Announces: // The first release (85c2d3c) writes neither record. A member that announces no endpoints is not an agent.
-		return legacy
+		return legacyEdge
 	}
 	return presumedAgent
 }

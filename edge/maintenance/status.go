@@ -58,9 +58,11 @@ type Eviction struct {
 
 // Drains returns the drains that are in force here, and the evictions.
 func (c *Coordinator) Drains(now time.Time) Drains {
+	// In an upgrade of mqedge, two processes split the connections, so a snapshot from that time undercounts them. Prefer any other
+	// snapshot, and take a fresh one with Step once the upgrade is over.
 	upgradeJustEnded := c.latest.Load().process.Upgrading && !c.o.Process().Upgrading
 	if upgradeJustEnded {
-		c.Step(now) // The latest step has seen only some of the connections.
+		c.Step(now)
 	}
 	s := cmp.Or(c.latestOutsideUpgrade.Load(), c.latest.Load())
 	const local = false // Describe a command without --local.
@@ -69,7 +71,8 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 		d.Edges = append(d.Edges, members[0].Host)
 	}
 	peers := c.roster.peers(now)
-	d.Unreachable, d.Independent = unreachedEdges(peers, !s.view.NoDevices)
+	hasMQTTClients := !s.view.NoDevices
+	d.Unreachable, d.Independent = unreachedEdges(peers, hasMQTTClients)
 	others := slices.DeleteFunc(peers, func(p peer) bool {
 		publishesDrains := p.obeysCommands() && p.remaining != nil
 		return !s.view.Shared || !publishesDrains
@@ -97,13 +100,15 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 }
 
 // unreachedEdges returns the hosts for [Drains].Unreachable and Independent.
-func unreachedEdges(peers []peer, servesDevices bool) (unreachable, notSharing []string) {
+func unreachedEdges(peers []peer, ownHasMQTTClients bool) (unreachable, notSharing []string) {
 	for _, p := range peers {
+		if ownHasMQTTClients && p.hooksOnly {
+			continue // This edge's commands concern MQTT clients, and p only balances hook calls.
+		}
 		switch {
-		case servesDevices && p.hooksOnly: // An agent that serves hooks has none of the devices that this edge's commands concern.
 		case p.isUnreachableEdge():
 			unreachable = append(unreachable, p.Host)
-		case p.role == independent && !p.Dead:
+		case p.role == independentEdge && !p.Dead:
 			notSharing = append(notSharing, p.Host)
 		}
 	}
@@ -187,7 +192,7 @@ func (c *Coordinator) Shares(listener string) *Shares {
 		}
 	}
 	slices.SortFunc(shares.ByHand, func(a, b ByHand) int { return strings.Compare(a.Upstream, b.Upstream) })
-	if e := s.reroute(listener); e.Closed+e.Queued > 0 {
+	if e := s.latestReroute(listener); e.Closed+e.Queued > 0 {
 		shares.Eviction = &ShareEviction{ // A reroute never moves clients live.
 			Clients: e.Closed + e.Queued, Evicted: e.Closed, Began: e.Began, Over: e.Over.Seconds(), Ended: e.Done,
 			Waiting: e.Waiting, Paused: e.Paused, Remedy: s.remedies[e.ID],
@@ -209,8 +214,8 @@ func (s *snapshot) eviction(id string) evict.Status {
 	return evict.Status{}
 }
 
-// reroute returns the latest eviction that a change of a listener's shares has caused. It is zero if there was none.
-func (s *snapshot) reroute(listener string) evict.Status {
+// latestReroute returns the latest eviction that a change of a listener's shares has caused. It is zero if there was none.
+func (s *snapshot) latestReroute(listener string) evict.Status {
 	for _, e := range s.evictions {
 		if e.Reroute != nil && e.Reroute.Listener == listener {
 			return e

@@ -36,7 +36,7 @@ type Wait struct {
 
 	unfinished     map[string]string // The hosts of the edges whose latest report was not complete and empty, by member.
 	latest         map[uint32]Report // The latest report of each run.
-	stoppedAtStart map[uint32]bool   // [Report].Stopped in the first report of each run.
+	stoppedAtStart map[uint32]bool   // Whether the drained node seemed stopped in each run's first report.
 	emptySince     time.Time         // Since when no edge has reported a connection.
 	silentSince    time.Time         // Since when the wait has depended only on silent edges.
 }
@@ -67,7 +67,7 @@ func (p Progress) Sum() Summary {
 		s.Opaque += e.Opaque
 		s.Closed += e.Closed
 		lost := total(e.Lost)
-		s.Absent += e.Away - lost
+		s.Absent += e.Away - lost // Away counts every session that was not resumed, including the lost ones.
 		s.Lost += lost
 		s.LostAt = addCounts(s.LostAt, e.Lost)
 		s.Losing = s.Losing || e.Losing
@@ -110,8 +110,8 @@ func (w *Wait) Complete(p Progress) Progress {
 
 // countLateAsLost moves [Report].Late to Lost, unless the drained node had stopped before the wait began.
 //
-// A client is Late if it has reconnected too late to fetch its session, because the node seemed to have stopped. But operators stop a
-// node only after the wait. So an apparent stop during the wait may be a network fault, which must not hide lost sessions.
+// Late clients found no session, but reconnected after the drained node seemed to stop, so the stop explains the loss. Operators stop a
+// node only after the wait, though. If it seems to stop during the wait, that may be a network fault, and explains nothing.
 func (w *Wait) countLateAsLost(edges []EdgeProgress) {
 	if w.stoppedAtStart == nil {
 		w.stoppedAtStart = make(map[uint32]bool)
@@ -154,6 +154,7 @@ func (w *Wait) addDeadEdges(p *Progress) {
 			continue
 		}
 		p.Edges = append(p.Edges, EdgeProgress{Edge: host, Report: Report{State: Silent, Member: member}})
+		// Uncounted lists the edges without a report, and this one now has one.
 		p.Uncounted = slices.DeleteFunc(slices.Clone(p.Uncounted), func(other string) bool { return other == host })
 	}
 }

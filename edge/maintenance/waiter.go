@@ -26,7 +26,7 @@ func newWaiter(members roster, store *records.Store) *waiter {
 	return &waiter{roster: members, store: store, waits: make(map[intent.Command]*waitState)}
 }
 
-// progress joins the report of this edge with the latest ones of the others.
+// progress joins the report of this edge with the latest ones of the others. Edges that the command does not reach are listed as Uncounted.
 func (wt *waiter) progress(command intent.Command, own EdgeProgress, s *snapshot, now time.Time) Progress {
 	own.Edge = wt.roster.ownHost()
 	p := Progress{Edges: []EdgeProgress{own}, Alone: !s.view.Member, Uncounted: []string{}}
@@ -36,7 +36,7 @@ func (wt *waiter) progress(command intent.Command, own EdgeProgress, s *snapshot
 		reports = wt.collectReports(command, peers, s, now)
 	}
 	for _, other := range peers {
-		if other.role == presumedAgent {
+		if other.role == presumedAgent { // It announces nodes, and is too old to say whether it has clients too.
 			if !other.Dead && !command.Local {
 				p.PresumedAgents = append(p.PresumedAgents, other.Host)
 			}
@@ -49,13 +49,15 @@ func (wt *waiter) progress(command intent.Command, own EdgeProgress, s *snapshot
 			p.Uncounted = append(p.Uncounted, other.Host)
 			continue
 		}
-		report, asked := reports[other.Name]
-		if !asked || other.role == legacy {
+		report, hasQueryResult := reports[other.Name]
+		tooOldToQuery := other.role == legacyEdge
+		if !hasQueryResult || tooOldToQuery { // Fall back on the connection counts that it gossips.
 			report = other.publishedReport(s.state.Of(command.Target))
 		}
-		// An older edge does not say how to end a pause. It cannot force a drain, so suggest only the command that cancels the drain.
-		if report.Paused != "" && !other.knowsForce {
-			report.Cancel = s.drainRemedy(command.Target, intent.How{}).Cancel
+		// A paused drain's report suggests commands that force or cancel it. An edge too old for --force suggests none, so add the latter.
+		if report.Paused != "" && !other.supportsForce {
+			defaultOptions := intent.How{}
+			report.Cancel = s.drainRemedy(command.Target, defaultOptions).Cancel
 		}
 		report.Member = other.Name
 		p.Edges = append(p.Edges, EdgeProgress{Edge: other.Host, Report: report})
@@ -107,7 +109,7 @@ func (wt *waiter) queryPeers(command intent.Command, peers []peer, s *snapshot, 
 	w.lastQuery = now
 	maps.DeleteFunc(w.responses, func(name string, _ queryResponse) bool { return !containsPeer(peers, name) })
 	for _, p := range peers {
-		if p.role != reporting || p.Dead {
+		if p.role != cooperatingEdge || p.Dead {
 			continue
 		}
 		q := &query{Command: command, Sent: now}
