@@ -10,7 +10,10 @@ import (
 
 // breaker is a circuit breaker for one [fault]: refused logins, missing sessions or failed live moves. It records the outcomes of evicted
 // clients, and is open while they show the fault. The eviction then pauses, and only an occasional client is evicted, as a trial. The state
-// is derived from the history, so any success can close the breaker, whether or not it was a trial. It is safe for concurrent use.
+// is derived from the history, so any success can close the breaker. It is safe for concurrent use.
+//
+// A live move replays the client's old CONNECT, whose credentials may have expired. A renewal is a successful reconnect after such a move
+// was rejected (login refused or session missing).
 type breaker struct {
 	fault fault
 
@@ -20,9 +23,9 @@ type breaker struct {
 	trials       trialSchedule
 
 	// These matter only for failedMovesFault, where they decide whether a client that cannot move live should reconnect instead.
-	refusals     refusalBudget // How many refusals may be blamed on the clients. Each successful login adds a few.
+	refusals     refusalBudget // Limits how many refused clients blameClient may blame.
 	lastRecovery time.Time     // When an attempt last succeeded while the breaker was open.
-	lastRenewal  time.Time     // See [breaker.recordRenewal].
+	lastRenewal  time.Time
 }
 
 func (b *breaker) isOpen(now time.Time) bool { return b.whyOpen(now) != "" }
@@ -93,8 +96,8 @@ func (b *breaker) rescheduleTrial(failed bool, now time.Time) {
 	}
 }
 
-// recordAuthWorks notes a successful login of the kind that this breaker does not watch: a reconnect for failedMovesFault, or a live move
-// for refusedLoginsFault. Earlier refusals stop counting as consecutive. Other failures still count.
+// recordAuthWorks notes that the upstream's authentication works, so earlier refusals stop counting as consecutive. The breaker for live
+// moves learns that from a successful reconnect, and the breaker for reconnects from a successful live move.
 func (b *breaker) recordAuthWorks(began time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -111,9 +114,7 @@ func (b *breaker) creditLoginLocked(began time.Time) {
 	b.refusals.addLogin(began)
 }
 
-// recordRenewal notes that a client has reconnected successfully after its live move was rejected (login refused or session missing).
-// A live move repeats the client's old CONNECT, so the client has probably renewed expired credentials. A pause would not help such
-// clients, so the breaker closes.
+// recordRenewal closes the breaker after a renewal, because a pause does not help clients whose credentials have expired.
 func (b *breaker) recordRenewal(began time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -122,15 +123,17 @@ func (b *breaker) recordRenewal(began time.Time) {
 	b.lastRenewal = began
 }
 
-// mayNeedRenewal reports whether expired credentials are a likelier cause of an open breaker than a short outage. Live moves must still be
-// rejected, and either that has lasted for some time, or a renewal has just helped another client.
+// mayNeedRenewal reports whether expired credentials are a likelier cause of an open breaker than a short outage. The caller may then make
+// one client reconnect, as a test.
 func (b *breaker) mayNeedRenewal(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	recoveredLately := now.Sub(b.lastRecovery) < minRetryDelay
+	const recoveryLifetime, renewalLifetime = minRetryDelay, trialInterval // How long each counts as evidence.
+	recoveredLately := now.Sub(b.lastRecovery) < recoveryLifetime
 	stillRejects := isRejection(b.whyOpenLocked(now)) && !recoveredLately
-	renewedLately := now.Sub(b.lastRenewal) < trialInterval
-	return stillRejects && (renewedLately || now.Sub(b.failingSince) >= reconnectTrialAfter)
+	renewedLately := now.Sub(b.lastRenewal) < renewalLifetime
+	outlastsShortOutage := now.Sub(b.failingSince) >= reconnectTrialAfter
+	return stillRejects && (renewedLately || outlastsShortOutage)
 }
 
 // blameClient reports whether the failed live move f is the client's own problem, because another client has succeeded after f began.
@@ -139,15 +142,16 @@ func (b *breaker) blameClient(f outcome) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if f.reason == served.Refused {
-		return b.refusals.take(f.began) // This also requires a later successful login.
+		return b.refusals.tryBlame(f.began) // This also requires a later successful login.
 	}
-	explainedByOutage := !f.began.After(b.lastRecovery)
+	// A success while the breaker was open proves nothing: it may be the end of the outage that caused f.
+	beganAfterLastOutage := f.began.After(b.lastRecovery)
 	otherSucceededSince := !f.began.After(b.history.lastSuccess)
-	return !explainedByOutage && otherSucceededSince
+	return beganAfterLastOutage && otherSucceededSince
 }
 
-// takeTrial reports whether a trial is due. If so, it counts as begun.
-func (b *breaker) takeTrial(now time.Time) bool {
+// beginTrialIfDue reports whether a trial is due. If so, it counts as begun.
+func (b *breaker) beginTrialIfDue(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.trials.take(b.fault.policy(), now)

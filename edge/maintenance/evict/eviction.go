@@ -21,9 +21,9 @@ const (
 // Progress is how far an eviction is. Its JSON is part of the handover state.
 type Progress struct {
 	Began     time.Time     `json:"began"`
-	Over      time.Duration `json:"over"`               // The planned duration: Goal.Time when it began.
-	Remaining time.Duration `json:"remaining"`          // It stands still during a pause.
-	Overtime  time.Duration `json:"overtime,omitempty"` // The unpaused time since Remaining reached 0.
+	Over      time.Duration `json:"over"`               // The planned duration: Goal.Time when the eviction began.
+	Remaining time.Duration `json:"remaining"`          // What is left of Over. It stands still during a pause.
+	Overtime  time.Duration `json:"overtime,omitempty"` // The unpaused time since Remaining reached 0. Goal.Overtime is its limit.
 	Closed    int           `json:"closed"`
 	Results   LiveStats     `json:"live,omitzero"`   // The results of its live moves.
 	Rounds    rounds        `json:"rounds,omitzero"` // A rebalance evicts in rounds, with pauses between them.
@@ -43,7 +43,8 @@ type Status struct {
 }
 
 // eviction is the work on one [Goal]. A scan finds the connections that have to leave, and puts them in one paced queue for each
-// destination upstream. [Reconciler.guard] pauses a queue while its clients would have nowhere to go.
+// destination upstream. At its turn, a connection is closed, or moved live: switched to another node while its client stays connected.
+// [Reconciler.guard] pauses a queue while its clients would have nowhere to go.
 type eviction struct {
 	goal Goal
 	Progress
@@ -80,15 +81,16 @@ func (e *eviction) queueTo(destination string) *queue {
 	return nil
 }
 
-// hasTimeToMove reports whether a live move that begins after a delay can be expected to end before the deadline. It judges by the fastest of the latest
-// moves, because a single slow one must not end all attempts.
+// hasTimeToMove reports whether a live move that begins after a delay should end before the deadline. It assumes the fastest recent
+// time, because a single slow move must not end all attempts.
 func (e *eviction) hasTimeToMove(delay time.Duration) bool {
 	if !e.goal.hasDeadline() {
 		return true
 	}
 	overtimeAllowed, overtimeUsed := e.goal.Overtime, e.Overtime
 	untilDeadline := e.Remaining + overtimeAllowed - overtimeUsed
-	needed := max(slices.Min(e.moveTimes[:]), minMoveTime)
+	fastest := slices.Min(e.moveTimes[:]) // 0 until moveTimes is full.
+	needed := max(fastest, minMoveTime)
 	return untilDeadline-delay > needed
 }
 
@@ -97,8 +99,7 @@ func (e *eviction) recordMoveTime(took time.Duration) {
 	e.moveTimes[0] = took
 }
 
-// isPastDeadline reports whether an eviction has used up both Goal.Time and Goal.Overtime. Only an eviction from a node that is about to
-// stop has a deadline.
+// isPastDeadline reports whether an eviction has used up its overtime. Only an eviction from a node that is about to stop has a deadline.
 func (e *eviction) isPastDeadline() bool {
 	return e.goal.hasDeadline() && e.Overtime >= e.goal.Overtime
 }
@@ -114,7 +115,7 @@ func (e *eviction) monitorFor(destination string) *sessionMonitor {
 
 // elapse advances the schedule of everything that is not paused by d. An eviction with queues has as much time left as its slowest queue.
 func (e *eviction) elapse(d time.Duration) {
-	if e.goal.hasDeadline() && !e.standsStill() {
+	if e.goal.hasDeadline() && !e.isFullyPaused() {
 		e.Overtime += max(d-e.Remaining, 0)
 	}
 	if len(e.queues) > 0 {
@@ -130,17 +131,17 @@ func (e *eviction) elapse(d time.Duration) {
 func (e *eviction) elapseQueues(d time.Duration) {
 	e.Remaining = 0
 	for _, q := range e.queues {
-		// A queue that has had to wait for its live moves does not catch up, which would be faster than the operator has asked for.
-		delayed := len(q.waiting) > 0 && !e.goal.hasDeadline()
-		if q.paused == "" && !delayed {
-			q.untilTurn -= d
+		// Stop the queue's clock while clients wait for other live moves to finish. Otherwise overdue turns would follow in a burst.
+		blockedByMoves := len(q.waiting) > 0 && !e.goal.hasDeadline()
+		if q.paused == "" && !blockedByMoves {
+			q.untilNextTurn -= d
 		}
 		e.Remaining = max(e.Remaining, q.timeLeft())
 	}
 }
 
-// standsStill reports whether all queues of an eviction are paused or, if it has none, whether the eviction itself is.
-func (e *eviction) standsStill() bool {
+// isFullyPaused reports whether all queues of an eviction are paused or, if it has none, whether the eviction itself is.
+func (e *eviction) isFullyPaused() bool {
 	if len(e.queues) == 0 {
 		return e.paused != ""
 	}
@@ -152,11 +153,13 @@ func (e *eviction) running() bool {
 	return slices.ContainsFunc(e.queues, func(q *queue) bool { return q.paused == "" })
 }
 
-// mayScanDuringUpgrade reports whether to scan while the connections are split between two processes. The guard pauses most evictions
-// then, so only those that it may let continue get more than their first scan.
+// mayScanDuringUpgrade reports whether to scan while an upgrade splits the connections between two processes. Most evictions are paused
+// then, and need no rescan.
 func (e *eviction) mayScanDuringUpgrade() bool {
 	isFirstScan := e.lastScan.IsZero()
-	return isFirstScan || e.goal.unconditional() || e.goal.ByHand
+	neverPauses := e.goal.unconditional() // For example, a kick or a shutdown.
+	isManualDrain := e.goal.ByHand        // It does not pause if the operator has drained all endpoints.
+	return isFirstScan || neverPauses || isManualDrain
 }
 
 // needsScan reports whether a scan is due. It does not apply to rebalances.
@@ -179,7 +182,7 @@ func (e *eviction) needsScan(now time.Time) bool {
 	return mayHaveMissedSome && sinceScan >= e.scanBackoff
 }
 
-// hasOnlyRetries reports whether all queued connections wait for the next attempt after a failed live move.
+// hasOnlyRetries reports whether all queued connections wait to retry a failed live move.
 func (e *eviction) hasOnlyRetries() bool {
 	return !slices.ContainsFunc(e.queues, func(q *queue) bool { return q.size() > len(q.retries) })
 }
@@ -197,7 +200,7 @@ func (e *eviction) refill(found map[string][]served.Conn, now time.Time) {
 		q := &queue{destination: destination, pending: conns}
 		remaining := e.Remaining
 		if before := e.queueTo(destination); before != nil {
-			q.untilTurn = before.untilTurn
+			q.untilNextTurn = before.untilNextTurn
 			remaining = before.timeLeft()
 		}
 		q.spreadOver(remaining)
@@ -215,7 +218,6 @@ func (e *eviction) refill(found map[string][]served.Conn, now time.Time) {
 	e.connsAtScan = e.goal.Connections
 }
 
-// extendBackoff doubles the time until the next scan, within bounds.
 func (e *eviction) extendBackoff(shortest, longest time.Duration) {
 	e.scanBackoff = min(max(2*e.scanBackoff, shortest), longest)
 }

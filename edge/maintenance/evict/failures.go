@@ -8,7 +8,7 @@ import (
 
 // A client whose live move has failed while its connection is intact is tried again later. It has to reconnect if it keeps failing
 // while other clients move. If they all fail, the upstream's circuit breaker pauses the eviction instead, because a reconnect would fare no
-// better.
+// better. If too few clients are left to open the breaker, they reconnect too, rather than retry forever.
 
 const (
 	// The retry delay doubles from minRetryDelay to maxRetryDelay, which gives four attempts in the first minute. Even if each tries three
@@ -41,15 +41,17 @@ func isRejection(reason string) bool {
 
 // recordFailure schedules a client's next attempt, or decides that it must reconnect. queued is how many other clients its queue has.
 func (m *liveMoves) recordFailure(a *attempt, moveBreaker *breaker, queued int, now time.Time) {
-	// If this process has begun too many moves at once, lower the limit instead of counting a failure. A paced eviction with a deadline
-	// would ignore that limit.
+	// If too many concurrent moves have exhausted this process, lower their limit (m.window) instead of counting a failure. An eviction with
+	// a deadline may ignore the limit, so there the failure counts.
 	tooManyAtOnce := a.result.Reason == served.LocalLimit && len(m.inFlight) > 0
 	if tooManyAtOnce && !a.eviction.goal.hasDeadline() {
 		m.window.shrinkTo(len(m.inFlight))
 		return
 	}
 	before := m.failed[a.id.hash()]
-	busyWithPreviousAttempt := a.result.Reason == served.Busy && now.Sub(before.since) < maxFailingTime
+	connectionIsBusy := a.result.Reason == served.Busy
+	beganFailingRecently := now.Sub(before.since) < maxFailingTime // False at the first failure.
+	busyWithPreviousAttempt := connectionIsBusy && beganFailingRecently
 	if busyWithPreviousAttempt {
 		before.nextAttempt = now.Add(minRetryDelay)
 		m.failed[a.id.hash()] = before
@@ -65,7 +67,8 @@ func (m *liveMoves) recordFailure(a *attempt, moveBreaker *breaker, queued int, 
 	failingTooLong := now.Sub(f.since) >= maxFailingTime
 	outOfRetries := failingTooLong || rejectedTooOften
 	tooFewToOpenBreaker := 1+queued+len(m.inFlight) < minFailures
-	f.mustReconnect = outOfRetries && (f.blamed || tooFewToOpenBreaker) && !moveBreaker.isOpen(now)
+	cannotOpenBreaker := f.blamed || tooFewToOpenBreaker
+	f.mustReconnect = outOfRetries && cannotOpenBreaker && !moveBreaker.isOpen(now)
 	m.failed[a.id.hash()] = f
 }
 

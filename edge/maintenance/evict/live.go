@@ -13,7 +13,8 @@ import (
 
 // A live move logs a connected client in at another node, which takes its session over. [Reconciler.moveLive] begins one when the client's
 // turn in an eviction's queue has come, and [Reconciler.collectMoveResults] later handles the result. A client that cannot move live
-// reconnects instead, which is called a fallback. An eviction has a deadline only if its node is about to stop, as a terminating pod is.
+// reconnects instead, which is called a fallback. If many moves fail, a circuit breaker pauses the queue. An eviction has a deadline only
+// if its node is about to stop, as a terminating pod is.
 
 // minMoveTime is the time that must be left until an eviction's deadline for a live move to begin. If the deadline aborts a move, its
 // CONNECT may still take the session from the client's next connection.
@@ -81,7 +82,7 @@ func (f *finishedAttempts) take() []*attempt {
 	return list
 }
 
-// liveMoves is what the reconciler knows about its live moves.
+// liveMoves is the state of all live moves.
 type liveMoves struct {
 	inFlight            map[connID]*attempt
 	finished            *finishedAttempts
@@ -142,7 +143,7 @@ func (r *Reconciler) moveLive(e *eviction, q *queue, c served.Conn, info *served
 		}
 		return turnReconnect
 	}
-	transient := c.Prospect().Transient // The session has expiry 0.
+	transient := c.Prospect().Transient
 	if why := r.whyReconnect(e, q, c, info, transient, now); why != "" {
 		r.countResult(e, from, served.MoveResult{Reason: why})
 		return turnReconnect
@@ -169,8 +170,8 @@ func (r *Reconciler) moveLive(e *eviction, q *queue, c served.Conn, info *served
 
 // countIfFallback handles a client that reconnects without any attempt to move it live. That counts as a fallback in two cases:
 //   - --force has replaced a live move.
-//   - An operator's drain moves clients live in another upstream, for example the renamed successor of the client's. Only the endpoint
-//     counts it then, for the drain's report.
+//   - The client's upstream has no live moves, but that of any other drained endpoint has, as after an upstream was renamed. The drain's
+//     report then lists live moves and fallbacks, so the client is counted for that report only.
 func (r *Reconciler) countIfFallback(e *eviction, q *queue, c served.Conn, info *served.Info) {
 	from := placeOf(info)
 	if r.dataPath.MovesLive(info.Upstream) {
@@ -209,12 +210,13 @@ func (r *Reconciler) whyReconnect(e *eviction, q *queue, c served.Conn, info *se
 	failed := r.live.failed[idOf(info).hash()]
 	untilRetry := max(failed.nextAttempt.Sub(now), 0)
 	wouldEndSession := transient && r.oldNodes.of(from).transient.endedLately(now)
-	// Without a usable endpoint, [Reconciler.guard] pauses the eviction, unless the operator has knowingly drained all endpoints.
-	drainsLastEndpoint := !r.dataPath.Takes(q.destination) && r.guardAllows(&e.goal, q.destination)
+	// The guard, which pauses unsafe evictions, allows one without a usable endpoint if the operator has knowingly drained them all.
+	hasUsableEndpoint := r.dataPath.Takes(q.destination)
+	allDrainedOnPurpose := !hasUsableEndpoint && r.guardAllows(&e.goal, q.destination)
 	switch {
 	case wouldEndSession:
 		return served.SessionEnded
-	case drainsLastEndpoint:
+	case allDrainedOnPurpose:
 		return served.NoEndpoint
 	case failed.mustReconnect:
 		return failed.reason
@@ -309,15 +311,18 @@ func (r *Reconciler) handleClientStayed(a *attempt, now time.Time) {
 	upstream := a.from.Upstream
 	q := e.queueTo(upstream)
 	if q == nil {
-		q = &queue{destination: upstream, untilTurn: e.Remaining}
+		plannedTimeLeft := e.Remaining
+		q = &queue{destination: upstream, untilNextTurn: plannedTimeLeft}
 		q.paused, q.openBreaker = r.guardQueue(e, upstream)
 		e.queues = append(e.queues, q)
 	}
-	r.live.recordFailure(a, r.tracker.breakerOf(failedMovesFault, upstream), q.size(), now)
+	moveBreaker := r.tracker.breakerOf(failedMovesFault, upstream)
+	otherQueuedClients := q.size()
+	r.live.recordFailure(a, moveBreaker, otherQueuedClients, now)
 	if q.paused != "" {
-		q.pending = append(q.pending, a.conn)
+		q.pending = append(q.pending, a.conn) // It needs a newly scheduled turn.
 	} else {
-		q.waiting = append(q.waiting, a.conn)
+		q.waiting = append(q.waiting, a.conn) // It is handled as soon as possible.
 	}
 }
 
@@ -337,7 +342,7 @@ func (r *Reconciler) resetMovesIfIdle(now time.Time) {
 	}
 	maps.DeleteFunc(r.live.failed, func(_ uint64, f failure) bool { return now.After(f.nextAttempt) })
 	for id, f := range r.live.failed {
-		r.live.failed[id] = failure{outcome: f.outcome, nextAttempt: f.nextAttempt} // Backoff, rejections and blame start over.
+		r.live.failed[id] = failure{outcome: f.outcome, nextAttempt: f.nextAttempt} // Everything else starts over.
 	}
 	// The window and the breakers are kept while an endpoint has clients left to evict, which the next scan may queue.
 	endpointHasClients := func(e *eviction) bool { return e.goal.Connections > 0 }

@@ -8,7 +8,8 @@ import (
 )
 
 // breakerKey identifies one of an upstream's two circuit breakers. The login breaker opens if the upstream refuses clients that reconnect,
-// and the move breaker if live moves fail. All evictions to the upstream share these breakers, and an open one can pause them.
+// and the move breaker if live moves fail. Each opens after several failures in a row, or if most recent clients were refused. All
+// evictions to the upstream share these breakers. An open one can pause them, except for an occasional client as a trial.
 type breakerKey struct {
 	fault    fault
 	upstream string
@@ -20,7 +21,7 @@ func (t *Tracker) breakerOf(f fault, upstream string) *breaker {
 	return t.breakerOfLocked(f, upstream)
 }
 
-// breakerOfLocked is breakerOf for callers that hold t.mu.
+// breakerOfLocked creates the breaker if necessary. t.mu is held.
 func (t *Tracker) breakerOfLocked(f fault, upstream string) *breaker {
 	key := breakerKey{f, upstream}
 	if t.breakers == nil {
@@ -50,13 +51,13 @@ func (t *Tracker) markMoveRejected(key uint64, excused bool) {
 	}
 }
 
-// recordMoveSuccess records a successful live move. The login breaker counts it as a success only while that breaker is open. Otherwise
-// live moves would hide that every client that reconnects is refused.
+// recordMoveSuccess records a successful live move. For the login breaker, it ends a run of refusals, but counts among the recent clients
+// only while that breaker is open. Otherwise many live moves would hide that most reconnects are refused.
 func (t *Tracker) recordMoveSuccess(a *attempt, now time.Time) {
 	success := outcome{client: a.id.hash(), began: a.began}
 	t.breakerOf(failedMovesFault, a.from.Upstream).record(success, now)
 	loginBreaker := t.breakerOf(refusedLoginsFault, a.from.Upstream)
-	loginBreaker.recordAuthWorks(now) // This resets the count of consecutive refusals, but records no success.
+	loginBreaker.recordAuthWorks(now)
 	if loginBreaker.isOpen(now) {
 		loginBreaker.record(success, now)
 	}
@@ -65,10 +66,11 @@ func (t *Tracker) recordMoveSuccess(a *attempt, now time.Time) {
 // recordAccepted notes that an upstream has accepted an evicted client. t.mu is held.
 func (t *Tracker) recordAccepted(client evictedClient, upstream string, success outcome) {
 	t.breakerOfLocked(refusedLoginsFault, upstream).record(success, success.began)
-	if client.moveRejected { // Its old CONNECT failed but a new one works, so it has probably renewed its credentials.
+	if client.moveRejected {
+		// The client has probably renewed expired credentials. Pausing would not help such clients, so this closes the move breaker.
 		t.breakerOfLocked(failedMovesFault, upstream).recordRenewal(success.began)
 	} else if moveBreaker := t.breakers[breakerKey{failedMovesFault, upstream}]; moveBreaker != nil {
-		moveBreaker.recordAuthWorks(success.began)
+		moveBreaker.recordAuthWorks(success.began) // This ends a run of refusals, which a new breaker would not have.
 	}
 }
 
@@ -77,14 +79,14 @@ func (t *Tracker) recordRefused(client evictedClient, arrival served.Arrival) {
 	loginBreaker := t.breakerOfLocked(refusedLoginsFault, arrival.Upstream)
 	switch {
 	case client.excused: // The client itself is the cause.
-	case client.refused: // The client is already in the history, so this only postpones the next trial.
+	case client.refused: // Each client counts once, so this only postpones the next trial.
 		const refusedAgain = true
 		loginBreaker.rescheduleTrial(refusedAgain, arrival.At)
 	default:
 		loginBreaker.record(outcome{client: arrival.Key, began: arrival.At, reason: served.Refused}, arrival.At)
 	}
 	client.refused = true
-	if !client.back { // The client is still trying to reconnect, so it is tracked for longer.
+	if !client.waitEnded { // The client is still trying to reconnect, so it is tracked for longer.
 		client.lastSeen = arrival.At.UnixNano()
 	}
 	t.clients[arrival.Key] = client

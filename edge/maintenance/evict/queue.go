@@ -11,12 +11,12 @@ import (
 // queue paces the connections of an eviction whose clients go to one upstream. Once per interval, the next connection has its turn: it is
 // closed or moved live. Each queue has its own schedule, so that one can pause while the others continue.
 type queue struct {
-	destination string
-	pending     []served.Conn // These connections have not had their turn yet.
-	interval    time.Duration
-	untilTurn   time.Duration // It is negative if turns are overdue.
-	paused      string        // Why the queue is paused, or "".
-	openBreaker *breaker      // The circuit breaker that has paused the queue, or nil.
+	destination   string
+	pending       []served.Conn // These connections have not had their turn yet.
+	interval      time.Duration
+	untilNextTurn time.Duration // It is negative if turns are overdue.
+	paused        string        // Why the queue is paused, or "".
+	openBreaker   *breaker      // The circuit breaker that has paused the queue, or nil.
 
 	// These connections have had their turn, but have not left yet.
 	waiting []served.Conn // They wait for other live moves to finish. The first has waited longest.
@@ -49,7 +49,7 @@ func (q *queue) wakeRetries(now time.Time) {
 // requeueAll makes all connections pending again, for a pause. Waiting ones come first and are overdue. Retries come last.
 func (q *queue) requeueAll() {
 	if len(q.waiting) > 0 {
-		q.untilTurn -= time.Duration(len(q.waiting)) * q.interval
+		q.untilNextTurn -= time.Duration(len(q.waiting)) * q.interval
 		q.pending = slices.Concat(q.waiting, q.pending)
 	}
 	if len(q.retries) > 0 {
@@ -65,17 +65,17 @@ func (q *queue) requeueAll() {
 
 // timeLeft returns the time left in the queue's schedule.
 func (q *queue) timeLeft() time.Duration {
-	return max(q.untilTurn+time.Duration(len(q.pending))*q.interval, 0)
+	return max(q.untilNextTurn+time.Duration(len(q.pending))*q.interval, 0)
 }
 
 // spreadOver spaces the turns evenly over a time.
 func (q *queue) spreadOver(over time.Duration) {
-	q.untilTurn = min(max(q.untilTurn, 0), over)
-	q.interval = (over - q.untilTurn) / time.Duration(max(len(q.pending), 1))
+	q.untilNextTurn = min(max(q.untilNextTurn, 0), over)
+	q.interval = (over - q.untilNextTurn) / time.Duration(max(len(q.pending), 1))
 }
 
-// promote gives a pending connection the next turn.
-func (q *queue) promote(at int) { q.pending[0], q.pending[at] = q.pending[at], q.pending[0] }
+// moveToFront gives a pending connection the next turn.
+func (q *queue) moveToFront(at int) { q.pending[0], q.pending[at] = q.pending[at], q.pending[0] }
 
 func (q *queue) pop() served.Conn {
 	c := q.pending[0]
@@ -91,4 +91,4 @@ func (q *queue) dropFirstWaiting() {
 }
 
 // isDue reports whether the turn of the first pending connection has come.
-func (q *queue) isDue() bool { return q.untilTurn <= 0 && len(q.pending) > 0 }
+func (q *queue) isDue() bool { return q.untilNextTurn <= 0 && len(q.pending) > 0 }

@@ -61,7 +61,7 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 	if !c.Upgrading { // Goals and queues may be missing until this process has all connections.
 		r.tracker.forgetBreakersUnless(refusedLoginsFault, r.hasQueueTo)
 		r.tracker.forgetMonitorsUnless(r.hasGoal)
-		r.resetMovesIfIdle(now)
+		r.resetMovesIfIdle(now) // This forgets the breakers for failed live moves.
 	}
 	r.Advance(now)
 }
@@ -179,8 +179,8 @@ func (r *Reconciler) updateGoal(e *eviction, g Goal) {
 	g.began = e.Began
 	e.goal = g
 
-	// The session monitor pauses the eviction if clients do not find their sessions in the upstream g.Cluster. That helps only while the
-	// old node works.
+	// The session monitor pauses the eviction if clients do not find their sessions in the upstream g.Cluster. A pause saves sessions only
+	// while the old node works. g.Live is false if that node is down.
 	e.sessionMonitor = nil
 	pauseCanSaveSessions := g.Live && g.Cluster != ""
 	if pauseCanSaveSessions && r.dataPath.SharesSessions(g.Cluster) {

@@ -39,9 +39,10 @@ func (t *Tracker) Arrived(arrival served.Arrival) {
 	atOldEndpoint := client.watchedEndpoint != nil && client.watchedEndpoint.Address == arrival.Endpoint
 	isBack := accepted && isNewConnection && !atOldEndpoint
 
-	// A connection that an upgrade hands over is reported as an arrival too. If it was in a live move, its client is still connected, and
-	// its endpoint's pool counts it, so there is no return to wait for.
-	if client.inLiveMove && accepted && !isBack {
+	// A client in a live move may turn out not to have left: it has reconnected to its old endpoint, or an upgrade has handed over its
+	// connection, which also causes an arrival. There is then no return to wait for.
+	hasNotLeft := accepted && (atOldEndpoint || !isNewConnection)
+	if client.inLiveMove && hasNotLeft {
 		t.remove(arrival.Key, client)
 		return
 	}
@@ -52,7 +53,7 @@ func (t *Tracker) Arrived(arrival served.Arrival) {
 		t.recordRefused(client, arrival)
 		return
 	}
-	if !client.back { // Logins after its return say nothing about the eviction.
+	if !client.waitEnded { // Logins after its return say nothing about the eviction.
 		t.recordAccepted(client, arrival.Upstream, outcome{client: arrival.Key, began: arrival.At})
 	}
 	if isBack {
@@ -66,8 +67,9 @@ func (t *Tracker) ArrivedElsewhere(arrival served.Arrival, now time.Time) {
 	defer t.mu.Unlock()
 	// A login that is older than the evicted connection is no return: that connection took the session over afterwards.
 	if client, known := t.clients[arrival.Key]; known && client.isNewConnection(arrival) {
-		if client.isAwaited() { // Other edges do not name the upstream.
-			t.recordAccepted(client, cmp.Or(arrival.Upstream, client.watchedEndpoint.Upstream), outcome{client: arrival.Key, began: now})
+		if client.isAwaited() { // This implies a watchedEndpoint.
+			upstream := cmp.Or(arrival.Upstream, client.watchedEndpoint.Upstream) // Other edges leave arrival.Upstream empty.
+			t.recordAccepted(client, upstream, outcome{client: arrival.Key, began: now})
 		}
 		t.recordReturn(client, arrival, now)
 	}
@@ -78,9 +80,10 @@ func (t *Tracker) ArrivedElsewhere(arrival served.Arrival, now time.Time) {
 func (t *Tracker) recordReturn(client evictedClient, arrival served.Arrival, arrivedBy time.Time) {
 	session := t.sessionFound(client, arrival)
 	lost := session == served.Missing
-	// For a client that is already back, the only possible news is an earlier login, reported late, that found no session.
-	isEarlierLoss := lost && arrival.At.UnixNano() <= client.lastSeen
-	if client.back && !isEarlierLoss {
+	// A client that is already back can still become lost, if an earlier login that found no session is reported late.
+	returnedAt := client.lastSeen // This holds only if waitEnded is set.
+	isEarlierLoss := lost && arrival.At.UnixNano() <= returnedAt
+	if client.waitEnded && !isEarlierLoss {
 		return
 	}
 	delete(t.emptySessions, arrival.Key)
@@ -96,14 +99,13 @@ func (t *Tracker) recordReturn(client evictedClient, arrival served.Arrival, arr
 		t.endWait(arrival.Key, client, arrivedBy)
 		return
 	}
-	t.remove(arrival.Key, client)
+	t.remove(arrival.Key, client) // This decrements Away, unless endWait already has.
 	if client.watchedEndpoint != nil {
 		client.watchedEndpoint.Lost = withOneMore(client.watchedEndpoint.Lost, endpoint)
 	}
 }
 
-// sessionFound returns what an arrival shows about a client's session. That is what the endpoint has told the client, with two exceptions: a
-// session that has expired shows nothing, and an empty one that a live move has left there is missing. t.mu is held.
+// sessionFound returns the arrival's Session Present, corrected for an expired session and for an [EmptySession]. t.mu is held.
 func (t *Tracker) sessionFound(client evictedClient, arrival served.Arrival) served.Session {
 	if client.hasExpired(arrival.At) {
 		return served.Untold // Unknown.
@@ -114,14 +116,14 @@ func (t *Tracker) sessionFound(client evictedClient, arrival served.Arrival) ser
 	return arrival.Session
 }
 
-// endWait stops waiting for a client that has returned or whose session has expired. Only a client of a watched endpoint is remembered
-// afterwards. t.mu is held.
+// endWait stops waiting for a client that has returned or whose session has expired. A client of a watched endpoint stays tracked, so that
+// a late report can still add it to that endpoint's Lost. t.mu is held.
 func (t *Tracker) endWait(key uint64, client evictedClient, at time.Time) {
 	if client.watchedEndpoint == nil {
 		t.remove(key, client)
 		return
 	}
-	client.back = true
+	client.waitEnded = true
 	client.inLiveMove = false
 	client.lastSeen = at.UnixNano()
 	t.clients[key] = client
@@ -131,7 +133,7 @@ func (t *Tracker) endWait(key uint64, client evictedClient, at time.Time) {
 	}
 }
 
-// addEmptySession remembers an [EmptySession]. t.mu is held.
+// addEmptySession requires t.mu.
 func (t *Tracker) addEmptySession(key uint64, endpoint string, now time.Time) {
 	if t.emptySessions == nil {
 		t.emptySessions = make(map[uint64]EmptySession)

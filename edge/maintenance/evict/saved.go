@@ -21,9 +21,9 @@ const (
 // keeps the circuit breakers that pause evictions for refused logins or lost sessions.
 type SavedTracker struct {
 	Endpoints []savedEndpoint          `json:"endpoints,omitempty"`
-	Others    []byte                   `json:"others,omitempty"`   // Evicted clients from other endpoints, or without a persistent session.
+	Others    []byte                   `json:"others,omitempty"`   // The evicted clients that have no session on any of Endpoints.
 	Live      []uint64                 `json:"live,omitempty"`     // The keys of the clients in a live move.
-	Excused   []uint64                 `json:"excused,omitempty"`  // The keys of clients that are to blame for their refused logins.
+	Excused   []uint64                 `json:"excused,omitempty"`  // The keys of clients whose refused logins the breakers ignore.
 	Refused   []uint64                 `json:"refused,omitempty"`  // The keys of clients whose refused login has been counted.
 	Refusals  map[string]savedRefusals `json:"refusals,omitempty"` // By upstream.
 	Samples   []savedMonitor           `json:"samples,omitempty"`  // The session monitors.
@@ -34,8 +34,9 @@ type SavedTracker struct {
 
 // savedRefusals is an upstream's breaker for refused logins.
 type savedRefusals struct {
-	Outcomes []savedOutcome `json:"outcomes"`       // The oldest first.
-	Trial    time.Time      `json:"trial,omitzero"` // The time of the breaker's next trial, minus trialInterval.
+	Outcomes []savedOutcome `json:"outcomes"` // The oldest first.
+	// Trial is trialInterval before the next trial, in which the open breaker lets one client go as a test. Older versions expect that offset.
+	Trial time.Time `json:"trial,omitzero"`
 }
 
 type savedOutcome struct {
@@ -57,7 +58,7 @@ type savedMonitor struct {
 type savedEndpoint struct {
 	Count
 	Absences []byte `json:"absences,omitempty"` // The clients that have not reconnected yet.
-	// Back has the clients that have reconnected, or whose session has expired. In Absences, older versions would wait for them.
+	// Back has the clients that have reconnected, or whose session has expired. It is separate because older versions wait for all Absences.
 	Back []byte `json:"back,omitempty"`
 }
 
@@ -70,7 +71,7 @@ func (t *Tracker) Save() SavedTracker {
 	back := make(map[*endpointCounts][]byte)
 	monitored := make(map[*sessionMonitor][]byte)
 	for key, client := range t.clients {
-		if client.back {
+		if client.waitEnded {
 			back[client.watchedEndpoint] = appendEntry(back[client.watchedEndpoint], key, client.acceptedAt)
 		} else {
 			away[client.watchedEndpoint] = appendEntry(away[client.watchedEndpoint], key, client.acceptedAt)
@@ -87,12 +88,12 @@ func (t *Tracker) Save() SavedTracker {
 		if client.expires != 0 {
 			s.Expiries = appendEntry(s.Expiries, key, client.expires)
 		}
-		pendingInMonitor := client.sessionMonitor != nil && !client.back
+		pendingInMonitor := client.sessionMonitor != nil && !client.waitEnded
 		if pendingInMonitor && len(monitored[client.sessionMonitor]) < maxSavedPerMonitor*entrySize {
 			monitored[client.sessionMonitor] = appendEntry(monitored[client.sessionMonitor], key, client.acceptedAt)
 		}
 	}
-	s.Others = away[nil]
+	s.Others = away[nil] // Their watchedEndpoint is nil.
 	for _, counts := range t.watched {
 		s.Endpoints = append(s.Endpoints, savedEndpoint{Count: counts.snapshot(), Absences: away[counts], Back: back[counts]})
 	}
@@ -132,7 +133,7 @@ func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 			t.add(key, evictedClient{
 				watchedEndpoint: from, sessionMonitor: monitorByClient[key],
 				acceptedAt: accepted, lastSeen: now.UnixNano(), expires: expiries[key],
-				inLiveMove: live[key], back: back, excused: excused[key], refused: refused[key],
+				inLiveMove: live[key], waitEnded: back, excused: excused[key], refused: refused[key],
 			})
 		}
 	}

@@ -134,9 +134,9 @@ func explainMisses(lacking []string, upstream string) string {
 		strings.Join(lacking, ", "), remedy, upstream)
 }
 
-// throttleForSessions reports whether the monitor holds a queue back. If so, it also spreads the queued clients over the remaining time
-// again, so that the wait does not prolong the eviction.
-func (r *Reconciler) throttleForSessions(e *eviction, q *queue, now time.Time) (waits bool) {
+// throttleUntilSessionsResume reports whether the monitor holds a queue back. If so, it also spreads the queued clients over the
+// remaining time again, so that the wait does not prolong the eviction.
+func (r *Reconciler) throttleUntilSessionsResume(e *eviction, q *queue, now time.Time) (waits bool) {
 	s := e.monitorFor(q.destination)
 	if s == nil {
 		return false

@@ -51,21 +51,20 @@ type evictedClient struct {
 	lastSeen        int64           // When it was evicted, last refused, or known to be back.
 	expires         int64           // When its session expires, or 0.
 	inLiveMove      bool            // Its live move is in flight, so it may still be connected.
-	// back is set if it has returned or its session has expired. It is still remembered, because Session Present does not prove that the
-	// session survived. Another edge may yet report an earlier login that found no session, and so created an empty one.
-	back bool
-	// excused is set if the client itself is the cause of its refused logins, so the breaker ignores them.
+	// waitEnded is set if it has returned or its session has expired. It stays tracked, because Session Present can mislead: the client may
+	// first have logged in through another edge, got a new, empty session, and then resumed that one here. That edge reports it later.
+	waitEnded bool
+	// excused is set only if its live moves were rejected while other clients moved. The breaker then ignores its refused logins.
 	excused      bool
 	refused      bool // Its refusal has been counted. A few clients that keep trying must not fill the breaker's history.
-	moveRejected bool // It was closed because its live move was rejected.
+	moveRejected bool // It was closed after a rejected live move, so a successful reconnect suggests renewed credentials.
 }
 
-// isNewConnection reports whether the evicted connection is older than an arrival, which is then a new connection.
+// isNewConnection reports whether an arrival (a login) is newer than the evicted connection.
 func (c evictedClient) isNewConnection(arrival served.Arrival) bool {
 	return c.acceptedAt < arrival.At.UnixNano()
 }
 
-// hasExpired reports whether the client's session has expired by a time.
 func (c evictedClient) hasExpired(at time.Time) bool {
 	return c.expires != 0 && c.expires <= at.UnixNano()
 }
@@ -76,7 +75,7 @@ func (c evictedClient) hasNodeStoppedBy(at time.Time) bool {
 }
 
 // isAwaited reports whether the client's session is still on a watched endpoint, whose drain waits for it.
-func (c evictedClient) isAwaited() bool { return c.watchedEndpoint != nil && !c.back }
+func (c evictedClient) isAwaited() bool { return c.watchedEndpoint != nil && !c.waitEnded }
 
 // Watched is an endpoint whose sessions are counted.
 type Watched struct {
@@ -181,8 +180,10 @@ func (t *Tracker) NoteStops(endpoints []intent.EndpointState, now time.Time) {
 func (t *Tracker) Expects() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, s := range t.monitors {
-		if s.Pending > 0 && len(t.clients) > 0 {
+	tracksClients := len(t.clients) > 0
+	for _, monitor := range t.monitors {
+		// Pending counts an eviction's absent clients, even those that the tracker has forgotten.
+		if monitor.Pending > 0 && tracksClients {
 			return true
 		}
 	}
@@ -206,7 +207,6 @@ func (t *Tracker) Counts() (counts []Count) {
 	return counts
 }
 
-// isEmpty reports whether nothing has been counted for an endpoint.
 func (c *endpointCounts) isEmpty() bool {
 	hasClients := c.Away+c.Opaque+c.Closed+len(c.Lost)+len(c.Late) > 0
 	hasReturns := !c.Returned.IsZero()
@@ -334,12 +334,11 @@ func (t *Tracker) track(info *served.Info, monitor *sessionMonitor, live bool, n
 	t.add(info.Key, client)
 }
 
-// add begins to track a client, within maxWatchedClients and maxSampledClients. It replaces an earlier entry for the client, unless
-// only the earlier one has a session on a watched endpoint. t.mu is held.
+// add begins to track a client, within maxWatchedClients and maxSampledClients. t.mu is held.
 func (t *Tracker) add(key uint64, client evictedClient) {
 	before, known := t.clients[key]
 	if client.watchedEndpoint == nil {
-		if before.isAwaited() {
+		if before.isAwaited() { // A mere sample must not replace an entry that a drain waits for.
 			return
 		}
 		othersAreFull := len(t.clients)-t.watchedClients >= maxSampledClients
@@ -347,9 +346,9 @@ func (t *Tracker) add(key uint64, client evictedClient) {
 			return
 		}
 	}
-	t.remove(key, before) // If it was awaited, it must have reconnected since, and taken its session along.
+	t.remove(key, before) // A client has one session, so it counts as away only at its latest watched endpoint.
 	if client.watchedEndpoint != nil {
-		if !client.back {
+		if !client.waitEnded {
 			client.watchedEndpoint.Away++
 		}
 		if t.watchedClients >= maxWatchedClients { // The client is counted but not tracked, so it never counts as back.
@@ -372,7 +371,7 @@ func (t *Tracker) remove(key uint64, client evictedClient) {
 		return
 	}
 	t.watchedClients--
-	if !client.back {
+	if !client.waitEnded {
 		client.watchedEndpoint.Away--
 	}
 }

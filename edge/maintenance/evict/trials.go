@@ -7,12 +7,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// reconnectTrialAfter is how long live moves must have been rejected before a client reconnects as a trial, so that a short outage
-// disconnects nobody.
+// An open circuit breaker pauses an eviction. In a trial, one client is evicted anyway, to test whether the fault has gone. Each upstream
+// has one breaker for refused reconnects, and one for failed live moves (switching a connected client to another node).
+
+// reconnectTrialAfter is how long live moves must have been rejected before tryReconnect acts, so that a short outage disconnects nobody.
 const reconnectTrialAfter = 15 * time.Second
 
-// trialSchedule decides when an open [breaker] allows a trial, in which one client is evicted to test whether the fault has gone. A trial
-// may harm its client, so failed ones cause an exponential backoff. Its JSON is part of the handover state.
+// trialSchedule decides when a trial is due. A trial may harm its client, so failed ones cause an exponential backoff. Its JSON is part of
+// the handover state.
 type trialSchedule struct {
 	Next    time.Time `json:"next_trial,omitzero"`
 	Running bool      `json:"on_trial,omitempty"` // A trial has begun. The next outcome of any client counts as its result.
@@ -53,7 +55,7 @@ func (s *trialSchedule) backOff(policy breakerPolicy, now time.Time) {
 // runTrialIfDue evicts one client from a queue that an open breaker has paused. If the fault cannot affect any remaining client, it
 // closes the breaker instead.
 func (r *Reconciler) runTrialIfDue(e *eviction, q *queue, now time.Time) {
-	if q.openBreaker == nil || r.hasTooManyMovesInFlight(e, q) || !q.openBreaker.takeTrial(now) {
+	if q.openBreaker == nil || r.hasTooManyMovesInFlight(e, q) || !q.openBreaker.beginTrialIfDue(now) {
 		return
 	}
 	isAffected := q.openBreaker.fault.affects
@@ -69,8 +71,9 @@ func (r *Reconciler) runTrialIfDue(e *eviction, q *queue, now time.Time) {
 		}
 	}
 	for at := r.live.pickTrial(q.pending, isAffected, now); at >= 0; at = r.live.pickTrial(q.pending, isAffected, now) {
-		q.promote(at)
-		if r.evict(e, q, now).leaves() {
+		q.moveToFront(at)
+		result := r.evict(e, q, now) // This removes the client from q.pending.
+		if result.clientLeavesNode() {
 			return
 		}
 	}
@@ -86,12 +89,12 @@ func (r *Reconciler) tryReconnect(e *eviction, q *queue, now time.Time) bool {
 	if at < 0 {
 		return false
 	}
-	// A reconnect may leave its client offline, so it follows the login breaker's slower schedule of trials.
-	if loginBreaker := r.tracker.breakerOf(refusedLoginsFault, q.destination); !loginBreaker.takeTrial(now) {
+	// A reconnect may leave its client offline, so it also needs a trial from the slower breaker for reconnects, even if that one is closed.
+	if loginBreaker := r.tracker.breakerOf(refusedLoginsFault, q.destination); !loginBreaker.beginTrialIfDue(now) {
 		return false
 	}
 	r.live.markForReconnect(q.pending[at])
-	q.promote(at)
+	q.moveToFront(at)
 	r.evict(e, q, now)
 	return true
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// moveLoginGrace is the minimum time that a graceful close waits for a live move in flight to finish its login, except in a kick,
-// ban or revocation. Live moves from a terminating pod get the same extra time.
+// moveLoginGrace is the minimum time that a graceful close gives a live move to finish its login, except in a kick, ban or revocation.
+// Another eviction may have begun that move. The value is the extra time that live moves get when their node is about to stop.
 const moveLoginGrace = withdrawalOvertime
 
 // turnResult is what becomes of a connection whose turn in an eviction's queue has come.
@@ -21,26 +21,26 @@ const (
 	turnRetryLater                   // Its live move has failed, and the next attempt is not due yet.
 )
 
-// leaves reports whether the client is on its way, or will be as soon as other live moves allow.
-func (t turnResult) leaves() bool { return t != turnSkipped && t != turnRetryLater }
+// clientLeavesNode reports whether the client is on its way, or will be as soon as other live moves allow.
+func (t turnResult) clientLeavesNode() bool { return t != turnSkipped && t != turnRetryLater }
 
 // advanceQueue evicts the connections of a queue that are due. Each one in q.pending has its turn at a scheduled time. If it cannot leave
 // then, it waits in q.waiting for other live moves to finish, or in q.retries after a failed one.
 func (r *Reconciler) advanceQueue(e *eviction, q *queue, now time.Time) {
 	if q.paused != "" {
 		q.requeueAll()
-		r.runTrialIfDue(e, q, now)
+		r.runTrialIfDue(e, q, now) // If a circuit breaker has paused the queue, one client may leave as a test.
 		return
 	}
 	q.wakeRetries(now)
-	for len(q.waiting) > 0 && !r.throttleForSessions(e, q, now) {
+	for len(q.waiting) > 0 && !r.throttleUntilSessionsResume(e, q, now) {
 		if r.takeTurn(e, q, q.waiting[0], now) == turnWaiting {
 			break
 		}
 		q.dropFirstWaiting()
 	}
-	for q.isDue() && !r.throttleForSessions(e, q, now) {
-		q.untilTurn += q.interval
+	for q.isDue() && !r.throttleUntilSessionsResume(e, q, now) {
+		q.untilNextTurn += q.interval
 		r.evict(e, q, now)
 	}
 }
@@ -72,8 +72,8 @@ func (r *Reconciler) takeTurn(e *eviction, q *queue, c served.Conn, now time.Tim
 		e.queuesOutdated = true
 		return turnSkipped
 	}
-	// Orphaned means that the endpoint has closed its side, or must have tried to. The client may be on another node and never return, so
-	// it is not tracked.
+	// An orphaned connection counts as dead: its endpoint has closed it, or its client has long been stalled. The client may already have
+	// reconnected, so the tracker must not wait for it.
 	if info.Orphaned {
 		c.Close(e.goal.Reason, noGracePeriod)
 		return turnSkipped
@@ -102,10 +102,11 @@ func (r *Reconciler) disconnect(e *eviction, q *queue, c served.Conn, info *serv
 		r.tracker.trackClose(info, e.monitorFor(q.destination), now)
 	}
 	if failed.rejections > 0 {
-		// The nodes have rejected this client's live move, so they may refuse its reconnect too. A few clients that are themselves to blame
-		// are excused: their refusals do not pause the eviction. Many such clients suggest a fault of the nodes.
+		// The nodes have rejected this client's live move, so they may refuse its reconnect too. If it failed while others moved (blamed), it
+		// is excused: that refusal does not pause the eviction. But more rejected clients than moved ones suggest a fault of the nodes.
 		rejectedClients := e.Results.Fallbacks[failed.reason]
-		maxExcused := max(maxRefused, e.Results.Moved)
+		const alwaysTolerated = maxRefused
+		maxExcused := max(alwaysTolerated, e.Results.Moved)
 		excused := failed.blamed && rejectedClients <= maxExcused
 		r.tracker.markMoveRejected(info.Key, excused)
 	}
