@@ -12,8 +12,11 @@ import (
 // drain to aliases: endpoints that reach a drained socket under another address, with another node name, or with none. Each edge finds its
 // own aliases, because 127.0.0.1 means something else on every host.
 //
-// A group is a node or a host that is drained as a whole, and its endpoints are its members. An endpoint exists while it is in its pool or
-// merely unready. Otherwise it is removed, and the edge knows it only until its last connection ends.
+// A group is a node or a host that is drained as a whole, and its endpoints are its members. A source, such as the file or DNS, lists
+// endpoints. An endpoint goes through these stages:
+//   - existing: in its pool, or Absent from it but expected back, like an unready pod
+//   - removed: Absent, but still in knownEndpoints because it has connections; also Withdrawn if discovery announced its shutdown
+//   - Gone: only its drain record is left
 
 // memberOrAliasMatcher is like [Drains.memberMatcher], but also matches the aliases of the members.
 func (d *Drains) memberOrAliasMatcher(t Target) func(Subject) bool {
@@ -31,13 +34,14 @@ func (d *Drains) memberOrAliasMatcher(t Target) func(Subject) bool {
 	}
 }
 
-// isAlias reports whether e reaches the socket of a group's member. The same address in another upstream is a special case, because a
-// different node may have taken it over: it counts only if e names no node, and this edge still knows the member.
+// isAlias reports whether e reaches the same server as a group's member. An equal socket is not enough, because a proxy there may route by
+// server name.
 func (d *Drains) isAlias(e, member Subject) bool {
 	if e.Address == member.Address {
 		_, memberIsKnown := d.knownEndpoints[member.Place]
+		mayBeReusedByOtherNode := e.Node != "" || !memberIsKnown
 		sameUpstream := e.Place == member.Place
-		if e.Node != "" || sameUpstream || !memberIsKnown {
+		if mayBeReusedByOtherNode || sameUpstream {
 			return false
 		}
 	}
@@ -78,14 +82,14 @@ func (d *Drains) otherNodeNames(isMember func(Subject) bool) (nodes []string) {
 // recordedMembers returns the endpoints that a group's drain command has recorded, so that their aliases stay drained after discovery has
 // withdrawn the stopped node. It skips addresses that may have been reused, such as a pod's, and loopback addresses, which differ by edge.
 func (d *Drains) recordedMembers(group string) (found []Subject) {
-	for i := range d.endpoints {
-		r := &d.endpoints[i]
+	for i := range d.endpointRecords {
+		r := &d.endpointRecords[i]
 		if !r.isPartOf(group) {
 			continue
 		}
 		current, listed := d.knownEndpoints[r.place]
 		replaced := listed && d.isOtherEndpoint(r, current.subject(r.place.Upstream))
-		mayBeOtherNode := replaced || d.isStaleHostName(r.place) || r.addressChanged || r.Pod != "" || d.sockets().IsLoopback(r.place.Address)
+		mayBeOtherNode := replaced || d.isStaleHostName(r.place) || r.movedAway || r.Pod != "" || d.sockets().IsLoopback(r.place.Address)
 		if !mayBeOtherNode {
 			found = append(found, r.subject())
 		}
@@ -103,14 +107,14 @@ func (d *Drains) isStaleHostName(p Place) bool {
 	return isName && slices.ContainsFunc(d.byAddress[p.Address], func(r *drainRecord) bool { return r.active })
 }
 
-// replacements returns the endpoints of e's upstream that reach e's socket under another address, if e is removed. e inherits their
-// drains.
+// replacements returns the existing aliases of e in its upstream, if e is removed. Their drains also cover e, whose remaining clients are
+// on the same node.
 func (d *Drains) replacements(e Subject) []sourcedEndpoint {
 	if current, listed := d.knownEndpoints[e.Place]; listed && current.inPoolOrUnready() {
 		return nil
 	}
 	return slicesx.Filter(d.sockets().endpointsAt(e.Address), func(other sourcedEndpoint) bool {
-		return other.Address != e.Address && d.matchesUpstream(recordAt(other.Place), e.Upstream) // This also follows renames.
+		return other.Address != e.Address && d.matchesUpstream(stubRecordAt(other.Place), e.Upstream) // This also follows renames.
 	})
 }
 
@@ -133,7 +137,8 @@ func (d *Drains) endpointsToRecord(t Target, endpoints []EndpointState, local bo
 	})
 }
 
-// Doubtful returns the broker endpoints whose clients a drain leaves alone, although they may be on the drained node.
+// Doubtful returns the broker endpoints to warn the operator about: the drain leaves their clients alone, but they may be on the drained
+// node.
 func (s *State) Doubtful(t Target) []EndpointState {
 	drained := s.Of(t)
 	return slicesx.Filter(s.Endpoints, func(e EndpointState) bool {
@@ -144,8 +149,8 @@ func (s *State) Doubtful(t Target) []EndpointState {
 		// A suspected alias matters even while it is empty, because the drain may move clients to it.
 		mayHaveClients := e.Connections > 0 || e.Drain == nil
 		mayBeAlias := slices.ContainsFunc(drained, func(other EndpointState) bool {
-			mayBeOutdated := t.groupKey() != "" && (other.Absent || other.Gone) // Another node may have got the port of a group's former endpoint.
-			return !mayBeOutdated && s.Drains.isSuspectedAlias(e, other)
+			isFormerMember := t.groupKey() != "" && (other.Absent || other.Gone) // Another node may have got its port.
+			return !isFormerMember && s.Drains.isSuspectedAlias(e, other)
 		})
 		return mayHaveClients && mayBeAlias || e.Connections > 0 && s.Drains.mayBeOnDrainedNode(e, t, drained)
 	})
@@ -167,8 +172,7 @@ func (d *Drains) isSuspectedAlias(e, drained EndpointState) bool {
 	return sameNode || s.sameServer(e.Address, drained.Address) || twoSources && s.SameHost(e.Address, drained.Address)
 }
 
-// nodeExists reports whether a source still has an endpoint of a node.
-func (d *Drains) nodeExists(node string) bool {
+func (d *Drains) nodeHasExistingEndpoint(node string) bool {
 	for _, e := range d.knownEndpoints {
 		if e.Node == node && e.inPoolOrUnready() {
 			return true
@@ -177,26 +181,28 @@ func (d *Drains) nodeExists(node string) bool {
 	return false
 }
 
-// mayBeOnDrainedNode reports whether e may be on the same node as the drained endpoints of t, although it is not a known alias.
+// mayBeOnDrainedNode reports whether e, although not a known alias, may be on the node of t's drained endpoints. That is so if e:
+//   - is removed and cannot be traced to an existing node, so that it may be on any
+//   - is on a drained group's host, and no source names its node
+//   - has a drained endpoint's host and port number, and comes from another source, which may name the same node differently
 func (d *Drains) mayBeOnDrainedNode(e EndpointState, t Target, drained []EndpointState) bool {
 	s := d.sockets()
 	listing := d.knownEndpoints[e.Place]
 	drainedOnSameHost := slicesx.Filter(drained, func(other EndpointState) bool { return s.SameHost(e.Address, other.Address) })
-	// e is removed, and no existing endpoint shows which node its address reaches.
-	nodeIsUnknown := !listing.inPoolOrUnready() && len(s.endpointsAt(e.Address)) == 0
+	removedWithoutAlias := !listing.inPoolOrUnready() && len(s.endpointsAt(e.Address)) == 0
 	if e.Node == "" {
 		onDrainedHost := t.groupKey() != "" && len(drainedOnSameHost) > 0
-		return nodeIsUnknown || onDrainedHost && !s.hasNode(e.Address)
+		return removedWithoutAlias || onDrainedHost && !s.anySourceNamesNodeAt(e.Address)
 	}
-	// e names a node, but that may be another source's name for the drained node.
-	if nodeIsUnknown {
-		return !d.nodeExists(e.Node)
+	if removedWithoutAlias {
+		return !d.nodeHasExistingEndpoint(e.Node)
 	}
 	hasOtherSource := func(other sourcedEndpoint) bool { return other.source != listing.Source }
 	if slices.ContainsFunc(s.endpointsAt(e.Address), hasOtherSource) {
-		return false // Another source lists this socket too, so otherNodeNames would have found a second name.
+		return false // The socket links both sources' names, so on the drained node e would be a known alias.
 	}
 	return slices.ContainsFunc(drainedOnSameHost, func(other EndpointState) bool {
-		return !other.Absent && !other.Gone && locate.SamePort(e.Address, other.Address) && d.knownEndpoints[other.Place].Source != listing.Source
+		inPool := !other.Absent && !other.Gone
+		return inPool && locate.SamePort(e.Address, other.Address) && d.knownEndpoints[other.Place].Source != listing.Source
 	})
 }

@@ -27,6 +27,9 @@ var ErrNotBanned = errors.New("this client is not blocked")
 
 // Ban (a block, in the manual) refuses clients until a time. Exactly one of its first four fields is set. Its JSON is part of the API
 // and of [Handover].
+//
+// An edge may use gossip with or without sharing commands. A ban is pinned if it is given with --local, or on an edge that does not
+// share commands. It then applies to that edge alone, and commands on other edges cannot end it.
 type Ban struct {
 	ClientID       string       `json:"client_id"` // Any bytes.
 	ClientIDPrefix string       `json:"client_id_prefix,omitempty"`
@@ -35,10 +38,10 @@ type Ban struct {
 
 	Until time.Time `json:"until"`
 	By    string    `json:"by"`    // The host where it was set. It is empty without gossip.
-	Local bool      `json:"local"` // It was set for this edge alone, although the edge uses gossip.
+	Local bool      `json:"local"` // For display: it is pinned, and the edge uses gossip.
 
 	Stamp  uint64 `json:"-"` // The version of its record.
-	pinned bool   // It was set for this edge alone, with or without gossip, so commands on other edges cannot end it.
+	pinned bool
 }
 
 type plainBan Ban
@@ -49,7 +52,7 @@ type banJSON struct {
 	ClientIDBase64 []byte `json:"client_id_base64,omitempty"`
 }
 
-// Filter returns the filter for the clients that the ban keeps out.
+// Filter selects the banned clients.
 func (b Ban) Filter() group.Filter {
 	return group.Filter{ClientID: b.ClientID, ClientIDPrefix: b.ClientIDPrefix, Username: b.Username, Network: b.Network}
 }
@@ -96,7 +99,6 @@ func Bannable(f group.Filter) bool {
 // bannedName returns the client id, the prefix of client ids or the user name of a filter that has one of them.
 func bannedName(f group.Filter) string { return f.ClientID + f.ClientIDPrefix + f.Username }
 
-// banKey returns the kind and the key of a ban's record.
 func banKey(f group.Filter) (kind, key string) {
 	if f.ClientID != "" {
 		return KindBan, hashKey(f.ClientID)
@@ -110,8 +112,8 @@ func hashKey(text string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// banRecord returns the record of a ban. A local record is not gossiped. It is either pinned, or a copy that keeps a gossiped ban in force
-// after this edge has stopped sharing commands.
+// banRecord returns the record of a ban. A local record is not gossiped. It is pinned, unless it is a copy of a shared one, as made by
+// [Handover.Restore] and [KeepShared].
 func banRecord(f group.Filter, until time.Time, local, pinned bool) records.Record {
 	kind, key := banKey(f)
 	value := banValue{
@@ -145,6 +147,7 @@ func (b *Book) Unban(f group.Filter) error {
 	}
 	kind, key := banKey(f)
 	local := !sharesCommands
+	// writeCommand also applies a shared deletion to this edge's pinned ban.
 	if _, err := b.writeCommand(deletion(kind, key, local, b.Now.Add(banMemory))); err != nil {
 		return err
 	}
@@ -196,8 +199,6 @@ func (b *Book) bans() (bans Bans) {
 	return bans
 }
 
-// decodeBan returns the ban of a record. It names the host of the command, except for a ban that was set on this edge while it has no
-// gossip.
 func (b *Book) decodeBan(r records.Record) Ban {
 	v := decode[banValue](r)
 	usesGossip := b.View.Member
@@ -212,12 +213,11 @@ func (b *Book) decodeBan(r records.Record) Ban {
 	return ban
 }
 
-// isReplacedByShared reports whether a gossiped record overrides a local copy. That happens only on an edge that shares
-// commands.
+// isReplacedByShared reports whether a shared record overrides a local copy.
 func (b *Book) isReplacedByShared(local records.Record) bool {
-	if !b.View.Shared {
+	if sharesCommands := b.View.Shared; !sharesCommands {
 		return false
 	}
 	shared, found := b.Store.Get(local.Kind, local.Key, sharedRecord, b.Now)
-	return found && replaces(shared, local)
+	return found && supersedes(shared, local)
 }

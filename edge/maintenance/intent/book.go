@@ -9,19 +9,23 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// The kinds of records that commands write. A share is a route's percentage of clients. Unrelated to that, a shared record is one that
-// gossip carries to other edges.
+// A command's record is one of these:
+//   - shared: gossip carries it to the other edges.
+//   - pinned: local, because the command had --local or the edge does not share commands. Commands on other edges cannot end it.
+//   - a local copy of a shared record, which stays in force if the edge stops sharing.
+
+// The kinds of records that commands write.
 const (
 	KindDrain     = "drain"
 	KindHostDrain = "drain_host"
-	KindShare     = "share"
+	KindShare     = "share" // A manual share: a route's percentage of clients, set by `mqedge route`.
 	KindBan       = "block"
 	KindRebalance = "rebalance"
 
 	// Older versions of mqedge ignore the following kinds. They would take any record of [KindBan] for the ban of one client id.
 	KindGroupBan = "block_group"
 	KindKick     = "kick"
-	// KindForcedReroute is --force for moving clients after a listener's shares have changed.
+	// KindForcedReroute is --force for moving clients after a listener's percentages have changed.
 	KindForcedReroute = "force_share"
 )
 
@@ -32,7 +36,7 @@ const (
 	kindListener       = "listener"    // See [nameValue].
 	kindWithdrawal     = "withdrawal"  // An endpoint that discovery has withdrawn.
 	kindShareStatus    = "ended_share" // A manual share that this edge does not use.
-	kindRouting        = "routing"     // A listener's shares, and the eviction after their change.
+	kindRouting        = "routing"     // A listener's percentages, and the eviction after their change.
 	kindRebalanceRun   = "rebalancing" // The latest manual rebalance of an upstream.
 )
 
@@ -42,7 +46,7 @@ const (
 	sharedRecord = false
 )
 
-// sharingKey is the key of the kindCommandSharing record. It is the value of gossip.share that turns on the sharing of all commands.
+// sharingKey is the fixed key of the only kindCommandSharing record.
 const sharingKey = "drains"
 
 // localStateTTL is how long the records of an edge's own state last unless they are prolonged.
@@ -64,8 +68,8 @@ type Book struct {
 	IsRunning func(member string) bool
 }
 
-// Configured must be called before a new configuration serves clients. It saves renames, and ends the manual shares of the routes that
-// the new file has changed.
+// Configured tells the book about a new configuration, before that serves clients. It records renamed upstreams and listeners, and ends the
+// manual shares of the routes that the new file has changed.
 func (b *Book) Configured() error {
 	if err := b.recordSharing(); err != nil {
 		return err
@@ -99,7 +103,7 @@ func KeepShared(s *records.Store, now time.Time) {
 				continue
 			}
 			if local, found := s.Get(kind, r.Key, localRecord, now); found && isPinned(local, now) {
-				continue // A command with --local overrides the shared record.
+				continue
 			}
 			r.Local = true
 			s.Merge(r, now)
@@ -131,16 +135,17 @@ func (b *Book) prolong(r records.Record, ttl time.Duration) {
 	}
 }
 
-// list returns the records of a kind, including deletions. On an edge that does not share commands, it skips the shared records, which
-// gossip delivers anyway.
+// list returns the records of a kind, including deletions. An edge that does not share commands still receives shared records, so list
+// skips them there.
 func (b *Book) list(kind string) []records.Record {
 	return slices.DeleteFunc(b.Store.List(kind, b.Now), func(r records.Record) bool { return !r.Local && !b.View.Shared })
 }
 
-// isLocal reports whether a command with or without --local writes local records.
-func (b *Book) isLocal(flag bool) bool { return flag || !b.View.Shared }
+// isLocal reports whether a command writes local records.
+func (b *Book) isLocal(hasLocalFlag bool) bool { return hasLocalFlag || !b.View.Shared }
 
-// writeCommand writes the record of a command. A shared record also replaces what an earlier command with --local has written here.
+// writeCommand writes the record of a command given on this edge. A shared record also overwrites the local one with its key, even if
+// pinned.
 func (b *Book) writeCommand(r records.Record) (records.Record, error) {
 	r, err := b.Store.Write(r, b.Now)
 	if err != nil || r.Local {
@@ -162,13 +167,13 @@ type pin struct {
 	Pinned bool `json:"pinned,omitempty"`
 }
 
-// isPinned reports whether a record is pinned and in force. Later commands on other edges do not override such a record.
+// isPinned reports whether a record is pinned and in force.
 func isPinned(r records.Record, now time.Time) bool {
 	return r.Local && r.Applies(now) && decode[pin](r).Pinned
 }
 
-// replaces reports whether r takes precedence over other. The later record wins, and a shared record wins over its own local copy.
-func replaces(r, other records.Record) bool {
+// supersedes reports whether r takes precedence over other. The later record wins, and a shared record wins over its own local copy.
+func supersedes(r, other records.Record) bool {
 	oneIsCopy := r.Stamp == other.Stamp && r.Local != other.Local
 	if oneIsCopy {
 		return other.Local
@@ -187,7 +192,6 @@ func (b *Book) originText(r records.Record, pinned bool) string {
 	return ""
 }
 
-// readLocal returns the value of a local record.
 func readLocal[T any](b *Book, kind, key string) (value T, found bool) {
 	r, found := b.Store.Get(kind, key, localRecord, b.Now)
 	if !found || !r.Applies(b.Now) {

@@ -1,6 +1,7 @@
 // Package intent remembers what operators have asked for, and derives from that the state that an edge should reach. An intent is a drain
-// of an endpoint, a node or a host, a share of a route, a ban (a block, in the manual), a kick or a rebalance. A withdrawal is an intent
-// too, although it comes from discovery: gossip has stopped announcing an endpoint, or its pod is terminating.
+// of an endpoint, a node or a host, a manual share (a route's percentage of clients, overriding the configuration file), a ban (a block, in
+// the manual), a kick or a rebalance. A withdrawal is an intent too, although it comes from discovery: gossip has stopped announcing an
+// endpoint, or its pod is terminating.
 //
 // The package closes no connection. Package maintenance passes the desired state to package datapath, which keeps new clients away from
 // drained endpoints, and to package evict, which moves the connected clients.
@@ -16,9 +17,8 @@
 // # When a record ends
 //
 //   - A drain ends when an operator enables its target, when its pod is gone, or at most a week after any edge last had its endpoint.
-//   - A share ends on an edge when that edge loads a file that lacks the route, or that has a different share for the route. The share
-//     never returns on that edge, but stays in force on the other edges. An edge that joins later, or gets the route later, applies the
-//     share too, unless the share has ended on all edges that used it.
+//   - A manual share ends on an edge, for good, when a new file there drops the route or changes the overridden percentage. The other edges
+//     keep it. While any edge still uses it, edges that join or get the route later adopt it too (shareends.go).
 //   - A ban ends when its time is over, or when an operator undoes it. An ended ban no longer counts towards the limit on bans.
 //   - A kick ends after a minute. An edge applies a kick once, to the connections that are open when the edge learns of the kick.
 //   - A rebalance ends when it is done, or when its upstream is removed from the configuration.
@@ -30,18 +30,17 @@
 // address, or if its upstream is renamed (scope.go).
 //
 // The drain of a node or a host also covers aliases, which are other endpoints that lead to a drained socket (aliases.go). For example,
-// emqx2.internal:1883 is an alias of 10.0.0.12:1883 while that name resolves to 10.0.0.12. But once a drained endpoint with a host name has
-// been removed, its last IP address may go to a different node. A new endpoint at that IP address therefore gets clients, unless the new
-// endpoint names the drained node.
+// emqx2.internal:1883 is an alias of 10.0.0.12:1883 while that name resolves to 10.0.0.12. A drained endpoint with a host name gets no new
+// aliases once it is removed, because its last IP address may go to a different node.
 //
 // # Shared and local records
 //
-// A command writes shared records if the edge shares drains through gossip. Otherwise, or with --local, the command writes local records.
-// A local record from a command is pinned, which means that it stays in force whatever other edges write later. For example, after
+// A command writes shared (gossiped) records if the setting gossip.share includes "drains". Otherwise, or with --local, it writes local
+// records. These are pinned, which means that they stay in force whatever other edges write later. For example, after
 // `mqedge drain node2 --local`, an `enable` on a different edge does not end the drain on this edge.
 //
-// The remaining local records are copies of shared records, and have the same stamps (logical timestamps). These copies keep an intent in
-// force after the edge has stopped sharing drains.
+// When a new configuration turns sharing off, [KeepShared] copies the shared records to local ones, so that the intents stay in force. A
+// copy is not pinned, and has the original's stamp (logical timestamp).
 //
 // # Compatibility
 //

@@ -11,8 +11,12 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
+// This file has the commands drain and enable. A drain writes one record per endpoint, and one more if its target is a group: a whole node
+// or host. Records are shared by gossip, or local. The latest stamp (logical timestamp) wins, except that shared records do not override a
+// pinned drain, which was given for this edge alone.
+
 const (
-	// maxGroupsOfDrain limits how many groups the drain of one endpoint can be part of. A group is a node or a host, drained as a whole.
+	// maxGroupsOfDrain limits how many groups an endpoint's record lists. The oldest are forgotten.
 	maxGroupsOfDrain = 3
 	// maxDrainValue is the maximum size of a value that gossip carries.
 	maxDrainValue = 512
@@ -37,7 +41,7 @@ func (h How) OverOr(configured time.Duration) time.Duration {
 // Command identifies a drain command on every edge.
 type Command struct {
 	Target Target `json:"target"` // Its Endpoint, if set, is an address.
-	Stamp  uint64 `json:"stamp"`  // The logical timestamp of its first record.
+	Stamp  uint64 `json:"stamp"`  // The stamp of its first record.
 	Local  bool   `json:"local,omitempty"`
 }
 
@@ -46,8 +50,7 @@ type Command struct {
 func (b *Book) Drain(t Target, how How) (Command, error) {
 	s := b.Desired()
 	c := Command{Target: t, Local: b.isLocal(how.Local)}
-	// GoneName tells a vanished endpoint from the one that has its address now. Older versions would drop that field from their progress
-	// reports, which would then not match this Command. So reports use [Drains.ForAnother] to tell the two endpoints apart.
+	// Other edges repeat c in their progress reports. Older versions would drop GoneName, so their reports would not match c.
 	c.Target.GoneName = ""
 	value := drainValue{Keep: how.Keep, Force: how.Force, pin: pin{c.Local}}
 	if how.Over != nil {
@@ -88,7 +91,7 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 	return c, nil
 }
 
-// latestStamp returns the stamp that a new command about some endpoints has to exceed, or 0.
+// latestStamp returns the stamp that a new command has to exceed, or 0.
 func (d *Drains) latestStamp(endpoints []EndpointState) (latest uint64) {
 	for _, e := range endpoints {
 		for _, r := range d.recordsFor(e.Subject()) {
@@ -98,7 +101,8 @@ func (d *Drains) latestStamp(endpoints []EndpointState) (latest uint64) {
 	return latest
 }
 
-// addIdentity adds to v what is needed to recognise the endpoint e later.
+// addIdentity adds to v what scope.go needs to recognise e later. For example, if node2 restarts at a new address, the drain then covers
+// the new address, and spares another node that gets the old one. [drainValue] describes the fields.
 func (s *State) addIdentity(v *drainValue, e EndpointState, t Target, targetEndpoints []EndpointState) {
 	v.Name = e.Name
 	v.Node = e.Node
@@ -112,14 +116,13 @@ func (s *State) addIdentity(v *drainValue, e EndpointState, t Target, targetEndp
 	if sockets := s.Drains.sockets(); t.Node != "" && sockets.IsLoopback(e.Address) {
 		v.Machine = sockets.Machine()
 	}
-	// If the operator has named the host in the endpoint's address, the drain stays with that address and does not follow the endpoint.
+	// If the operator has named the host in the endpoint's address, the drain stays at that address even if the endpoint moves.
 	drainedByAddress := balancer.IsOnHost(e.Address, t.Host)
 	v.Unique = !drainedByAddress && s.hasUniqueLabel(e)
 	v.SkippedUpstreams = s.skippedUpstreams(e, targetEndpoints)
 }
 
-// hasUniqueLabel reports whether an endpoint has a name or a node, and no other current endpoint of its upstream has the same name and
-// node.
+// hasUniqueLabel reports whether e's label (name and node) identifies it in its upstream.
 func (s *State) hasUniqueLabel(e EndpointState) bool {
 	own := e.Subject().label()
 	if own.isEmpty() {
@@ -151,13 +154,14 @@ func containsPlace(endpoints []EndpointState, p Place) bool {
 	return slices.ContainsFunc(endpoints, func(e EndpointState) bool { return e.Place == p })
 }
 
-// groupKeysFor returns the groups that a new drain of an endpoint is part of: that of its command, and those of the drain that it replaces.
+// groupKeysFor returns the groups for a new drain record of e: the command's group, and those of the record that it overwrites. A group
+// stays drained only while some record lists it.
 func (d *Drains) groupKeysFor(e Subject, group string, local bool) (groups []string) {
-	// The nodes of several hosts can have the same loopback address, and so share one record.
+	// recordsFor omits another machine's drain of the same loopback address, but that record has e's key and is overwritten too.
 	ofOtherMachines := slicesx.Filter(d.byAddress[e.Address], func(r *drainRecord) bool { return d.isForOtherMachine(r, e) })
 	for _, r := range slices.Concat(d.recordsFor(e), ofOtherMachines) {
-		isReplaced := r.place == e.Place && r.Local == local
-		if r.active && isReplaced {
+		isOverwritten := r.place == e.Place && r.Local == local // The store has at most one such record.
+		if r.active && isOverwritten {
 			groups = r.Hosts
 		}
 	}
@@ -249,8 +253,8 @@ func (d *Drains) keysToEnable(t Target, endpoints []EndpointState, local bool) [
 	return slices.Compact(keys)
 }
 
-// overridePin lets a command for all edges, given on this edge, override a pinned (--local) drain of e. That drain may have a different
-// key, such as that of e's host. The latest local record counts, so a local copy of the command's record overrides it.
+// overridePin lets a command for all edges, given on this edge, override a pinned drain of e, even one of e's whole host. Only a later
+// local record can do that, so the command's shared record is copied to a local one.
 func (b *Book) overridePin(e EndpointState, local bool) {
 	hasPinnedDrain := e.Drain != nil && e.Drain.record.Pinned
 	if local || !hasPinnedDrain {

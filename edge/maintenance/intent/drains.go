@@ -49,9 +49,10 @@ type drainValue struct {
 	Pod    string `json:"pod,omitempty"`    // Its UID.
 	Source string `json:"source,omitempty"` // Its discovery source.
 	Unique bool   `json:"unique,omitempty"` // The name and the node identify it in its upstream, so the drain can follow it to another address.
-	// DrainedWithHost names the drained host, if the endpoint is unnamed and is drained only because it has that host's address.
+	// DrainedWithHost is the argument of `drain --host`, if the endpoint is unnamed and merely has that host's IP address. If the host
+	// moves, the drain no longer covers the address.
 	DrainedWithHost string `json:"beside,omitempty"`
-	// Machine identifies the host of the commanding edge, if it has drained a node at a loopback address. On other hosts, that address may
+	// Machine identifies the commanding edge's machine, if it has drained a node at a loopback address. On other machines, that address may
 	// be a different node.
 	Machine uint32 `json:"machine,omitempty"`
 
@@ -60,7 +61,7 @@ type drainValue struct {
 	// SkippedUpstreams are the other upstreams that had the address, and in which the command did not drain it. Older versions leave it nil.
 	SkippedUpstreams []string `json:"spared,omitzero"`
 
-	Addresses string `json:"addresses,omitempty"` // The addresses of a drained host, separated by spaces.
+	Addresses string `json:"addresses,omitempty"` // In a host's own record: its addresses, separated by spaces.
 	pin              // Whether the drain is for this edge alone.
 }
 
@@ -71,16 +72,16 @@ type drainRecord struct {
 	active bool // The drain is in force: it is not a deletion, and has not expired.
 
 	// For the drain of an endpoint.
-	place          Place
-	addressChanged bool
+	place     Place
+	movedAway bool
 
 	// For the drain of a group.
 	includes func(Subject) bool
 	pods     []string // The pods that the command has found there.
 }
 
-// recordAt returns a stand-in record, for comparing a place's upstream with [Drains.matchesUpstream].
-func recordAt(p Place) *drainRecord { return &drainRecord{place: p} }
+// stubRecordAt returns a stand-in record, for comparing a place's upstream with [Drains.matchesUpstream].
+func stubRecordAt(p Place) *drainRecord { return &drainRecord{place: p} }
 
 func (r *drainRecord) subject() Subject { return Subject{r.place, r.Name, r.Node} }
 
@@ -98,19 +99,20 @@ type Drain struct {
 	record *drainRecord
 }
 
-// Drains decides which endpoints are drained by hand, including endpoints that appear later. It is immutable.
+// Drains decides which endpoints are drained by hand, including endpoints that appear later. For that it indexes the drain records, the
+// edge's endpoints and the renames of upstreams. It is immutable.
 type Drains struct {
-	endpoints, groups []drainRecord
-	byAddress         map[string][]*drainRecord
-	byPod             map[string][]*drainRecord
-	byLabel           map[label][]*drainRecord // The drains whose endpoint has left its address, by the endpoint's name and node.
+	endpointRecords, groupRecords []drainRecord
+	byAddress                     map[string][]*drainRecord
+	byPod                         map[string][]*drainRecord
+	byLabel                       map[label][]*drainRecord // The drains whose endpoint has left its address, by the endpoint's name and node.
 
 	knownEndpoints map[Place]Endpoint // The endpoints of the [View].
 	formerNames    formerNames        // The former names of the upstreams. Each upstream of the configuration has an entry.
 	successors     Successors         // The reverse of formerNames.
 	addedAt        map[string]uint64  // By upstream. Drains up to this stamp (logical timestamp) predate the upstream.
 	reconfiguredAt uint64             // The stamp of the latest change of the upstreams.
-	book           Book               // Without the store and the pools.
+	settings       Book               // Only for originText and the default Over.
 
 	// These find aliases: other addresses that reach a drained socket.
 	locator   func() locate.Map // As in [View].
@@ -124,16 +126,17 @@ func (b *Book) drains() *Drains {
 	d := &Drains{
 		knownEndpoints: b.View.endpoints(),
 		formerNames:    b.formerNames(kindUpstream),
-		book:           Book{View: View{Member: b.View.Member, Over: b.View.Over}},
+		settings:       Book{View: View{Member: b.View.Member, Over: b.View.Over}},
 	}
 	d.successors = d.formerNames.successors()
 	d.locator = b.View.Locate
 	for _, r := range b.list(KindDrain) {
 		if place, ok := parsePlace(r.Key); ok {
-			d.endpoints = append(d.endpoints, drainRecord{Record: r, drainValue: decode[drainValue](r), place: place, active: r.Applies(b.Now)})
+			decoded := drainRecord{Record: r, drainValue: decode[drainValue](r), place: place, active: r.Applies(b.Now)}
+			d.endpointRecords = append(d.endpointRecords, decoded)
 		}
 	}
-	if len(d.endpoints) > 0 {
+	if len(d.endpointRecords) > 0 {
 		d.addedAt, d.reconfiguredAt = b.upstreamChanges()
 		d.indexEndpoints()
 	}
@@ -149,8 +152,8 @@ func (d *Drains) indexEndpoints() {
 	d.byAddress = make(map[string][]*drainRecord)
 	d.byPod = make(map[string][]*drainRecord)
 	d.byLabel = make(map[label][]*drainRecord)
-	for i := range d.endpoints {
-		r := &d.endpoints[i]
+	for i := range d.endpointRecords {
+		r := &d.endpointRecords[i]
 		d.anyActive = d.anyActive || r.active
 		d.byAddress[r.place.Address] = append(d.byAddress[r.place.Address], r)
 		if r.Pod != "" {
@@ -177,7 +180,7 @@ func (d *Drains) addGroup(r records.Record, now time.Time) {
 	} else {
 		group.includes = d.memberMatcher(t)
 	}
-	d.groups = append(d.groups, group)
+	d.groupRecords = append(d.groupRecords, group)
 }
 
 // podsOf returns the UIDs of the pods that some drains of endpoints were given for. It returns nil if none was given for a pod.
@@ -192,7 +195,7 @@ func podsOf(drains []records.Record) (pods []string) {
 
 // partsOf returns the drains of endpoints that keep the drain of a group in force.
 func (d *Drains) partsOf(group records.Record) (parts []records.Record) {
-	for _, r := range d.endpoints {
+	for _, r := range d.endpointRecords {
 		if r.Local == group.Local && r.isPartOf(group.Key) {
 			parts = append(parts, r.Record)
 		}
@@ -207,8 +210,8 @@ func (d *Drains) Of(e Subject) (Drain, bool) {
 		return Drain{}, false
 	}
 	// "drained by hand" must not change: it is part of the API, and [Handover.Restore] finds the commanding host behind this prefix.
-	reason := "drained by hand" + d.book.originText(r.Record, r.Pinned)
-	drain := Drain{Reason: reason, Over: d.book.View.Over, Keep: r.Keep, Stamp: r.Stamp, record: r}
+	reason := "drained by hand" + d.settings.originText(r.Record, r.Pinned)
+	drain := Drain{Reason: reason, Over: d.settings.View.Over, Keep: r.Keep, Stamp: r.Stamp, record: r}
 	drain.Force = r.Force
 	if over, err := time.ParseDuration(r.Over); err == nil && over >= 0 {
 		drain.Over = over
@@ -223,19 +226,19 @@ func (d *Drains) EnabledAfter(e Subject, stamp uint64) bool {
 	return enabled && r.Stamp > stamp
 }
 
-// ForAnother reports whether c was given for another endpoint than e, although c's target matches e now. Either e has taken over the
-// address or the name of the drained endpoint, or the command had skipped e's upstream, which has since been deleted.
+// ForAnother reports whether c's progress report must ignore e, although c's target matches e. Either e has taken over the address or the
+// name of the drained endpoint, or the command had skipped e's upstream.
 func (d *Drains) ForAnother(c Command, e Subject) bool {
 	kind, key := c.Target.recordKey()
-	return slices.ContainsFunc(slices.Concat(d.endpoints, d.groups), func(r drainRecord) bool {
+	return slices.ContainsFunc(slices.Concat(d.endpointRecords, d.groupRecords), func(r drainRecord) bool {
 		ofCommand := r.Kind == kind && r.Key == key && r.Stamp >= c.Stamp // A later record with the same key also counts.
 		skipped := slices.Contains(r.SkippedUpstreams, e.Upstream)
 		return ofCommand && (skipped || d.isOtherEndpoint(&r, e))
 	})
 }
 
-// winningRecord returns the latest drain or deletion for an endpoint, or nil. But if the latest local record is a pinned drain, which was
-// given for this edge alone, it wins over later shared records.
+// winningRecord returns the latest drain or deletion for an endpoint, or nil. A local drain is either a copy of a shared (gossiped) one, or
+// pinned: given for this edge alone. If the latest local record is pinned, it wins over later shared records.
 func (d *Drains) winningRecord(e Subject) *drainRecord {
 	var local, shared *drainRecord
 	for _, r := range d.recordsFor(e) {
@@ -252,7 +255,7 @@ func (d *Drains) winningRecord(e Subject) *drainRecord {
 		return local
 	}
 	pinnedHere := local.active && local.Pinned
-	if pinnedHere || replaces(local.Record, shared.Record) {
+	if pinnedHere || supersedes(local.Record, shared.Record) {
 		return local
 	}
 	return shared
@@ -268,7 +271,7 @@ func laterOf(latest, r *drainRecord) *drainRecord {
 
 // goneEndpoints returns the drained endpoints that are not in the view. It leaves out pods, because a pod never returns.
 func (d *Drains) goneEndpoints(v *View) (gone []EndpointState) {
-	if len(d.endpoints) == 0 || len(v.Upstreams) == 0 {
+	if len(d.endpointRecords) == 0 || len(v.Upstreams) == 0 {
 		return nil // A process without upstreams only announces endpoints.
 	}
 	present := make(map[*drainRecord]bool)
@@ -279,8 +282,8 @@ func (d *Drains) goneEndpoints(v *View) (gone []EndpointState) {
 			}
 		}
 	}
-	for i := range d.endpoints {
-		r := &d.endpoints[i]
+	for i := range d.endpointRecords {
+		r := &d.endpointRecords[i]
 		mayReturn := !present[r] && r.Pod == ""
 		if !r.active || !mayReturn {
 			continue

@@ -11,7 +11,8 @@ import (
 // Handover is the legacy format (format 1) in which an upgrade passes drains, shares and bans to or from an older version of mqedge. Newer
 // versions use a snapshot of the store instead. The older versions dictate the JSON names.
 //
-// Each command is either Shared, which means given for all edges, or pinned to this edge. A share is a route's percentage of clients.
+// Each command is either Shared (gossiped to all edges) or pinned (for this edge alone). A share, by contrast, is a route's percentage of
+// clients.
 type Handover struct {
 	Drains      []handedDrain      `json:"list,omitempty"`
 	Exemptions  []handedExemption  `json:"exempt,omitempty"`
@@ -30,7 +31,7 @@ type handedDrain struct {
 	Shared  bool          `json:"stays,omitempty"`
 }
 
-// handedExemption is an endpoint that is enabled on this edge while others drain it.
+// handedExemption is an endpoint that `mqedge enable --local` exempts from a gossiped drain.
 type handedExemption struct {
 	Place
 	Stamp uint64 `json:"word"` // The stamp of the drain.
@@ -66,7 +67,7 @@ func (b *Book) Handover() Handover {
 			h.Drains = append(h.Drains, b.handedDrain(e.Place, d))
 		}
 	}
-	for _, r := range s.Drains.endpoints {
+	for _, r := range s.Drains.endpointRecords {
 		drainedOnOtherEdges := r.active && !r.Local
 		_, drainedHere := s.Drains.Of(r.subject())
 		if drainedOnOtherEdges && !drainedHere {
@@ -74,9 +75,10 @@ func (b *Book) Handover() Handover {
 		}
 	}
 	for route, share := range s.Shares {
+		pinned := isPinned(share.record, b.Now)
 		h.Shares = append(h.Shares, handedShare{
 			Route: route, Size: share.Size, InFile: share.InFile, By: share.By, Since: share.Since,
-			Stamp: share.record.Stamp, Shared: !isPinned(share.record, b.Now),
+			Stamp: share.record.Stamp, Shared: !pinned,
 		})
 	}
 	for _, r := range b.listLocal(kindShareStatus) {
@@ -105,15 +107,15 @@ func (b *Book) handedDrain(p Place, d *Drain) handedDrain {
 	return h
 }
 
-// Restore writes the intents of an older version into a store, as local (not gossiped) records. A shared intent keeps its stamp (logical
-// timestamp) and owner, so that it counts as a copy of the gossiped record, which replaces it. A pinned intent is written anew.
+// Restore writes the intents of an older version into a store, as local (not gossiped) records. A Shared intent becomes a stand-in until
+// gossip delivers the original, so it keeps the original's stamp (logical timestamp) and owner. A pinned intent gets a new stamp.
 func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 	b := Book{Store: s, Now: now}
-	restore := func(r records.Record, stamp uint64, keepStamp bool, by string) {
+	restore := func(r records.Record, stamp uint64, keepStamp bool, owner string) {
 		r.Local = true
 		if keepStamp {
 			r.Stamp = stamp
-			r.Owner = by
+			r.Owner = owner
 			s.Merge(r, now)
 			return
 		}
@@ -130,12 +132,14 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 			v.Over = d.Over.String()
 		}
 		r := records.Record{Kind: KindDrain, Key: d.Key(), Value: encode(v), Until: now.Add(drainTTL)}
-		restore(r, d.Stamp, d.Shared, strings.TrimPrefix(d.Reason, "drained by hand on "))
+		owner := strings.TrimPrefix(d.Reason, "drained by hand on ") // The format has the owner only in this display text.
+		restore(r, d.Stamp, d.Shared, owner)
 	}
 	for _, sh := range h.Shares {
 		v := shareValue{Share: &sh.Size, File: sh.InFile, Since: sh.Since.Unix(), pin: pin{Pinned: !sh.Shared}}
 		r := records.Record{Kind: KindShare, Key: sh.Key(), Value: encode(v), Until: now.Add(shareTTL)}
-		restore(r, sh.Stamp, sh.Shared, strings.TrimPrefix(sh.By, "by hand on "))
+		owner := strings.TrimPrefix(sh.By, "by hand on ")
+		restore(r, sh.Stamp, sh.Shared, owner)
 	}
 	for _, ended := range h.EndedShares {
 		err = errors.Join(err, b.writeLocal(kindShareStatus, ended.Key(), shareStatus{Stamp: ended.Stamp}))

@@ -24,8 +24,8 @@ const (
 type nameValue struct {
 	Sources []uint32 `json:"sources,omitempty"` // Hashes, in ascending order.
 	Former  []string `json:"former,omitempty"`  // The latest first.
-	// Added is the stamp (logical time) of the latest drain when the name was added. Drains up to that stamp predate the name.
-	// It is 0 for the names of the first configuration.
+	// Added is the stamp (logical time) of the latest drain when the name was added, or 0 in the first configuration. Drains up to that stamp
+	// also cover their address in the new upstream, in case it is an undetected rename.
 	Added uint64 `json:"added,omitempty"`
 }
 
@@ -58,7 +58,7 @@ func (b *Book) recordNamesOf(kind string, current []named) (err error) {
 	for _, n := range current {
 		value, known := readLocal[nameValue](b, kind, n.name)
 		unchanged := known && slices.Equal(value.Sources, n.sources)
-		// A removal renews the other records, so that their stamps tell when the configuration has last changed.
+		// A removal rewrites even unchanged records: [Drains.hasLeftUpstream] tells from their stamps whether a reload has followed a drain.
 		if unchanged && len(removed.records) == 0 {
 			continue
 		}
@@ -92,7 +92,6 @@ type removedNames struct {
 	bySource map[uint32][]int // Indexes into records.
 }
 
-// findRemoved returns the earlier records whose names are not current.
 func findRemoved(before []records.Record, current []named) removedNames {
 	isCurrent := make(map[string]bool, len(current))
 	for _, n := range current {
@@ -172,7 +171,7 @@ func (n formerNames) currentByFormer() (current map[string]string) {
 // Successors maps an upstream's former name to its current names: one for each new upstream that has a source of the removed one.
 type Successors map[string][]string
 
-// Successors returns what has become of the upstreams that were renamed. b.View may be unset, so it can be used to build the view.
+// Successors returns the current names of renamed upstreams. It works before b.View is set.
 func (b *Book) Successors() Successors { return b.formerNames(kindUpstream).successors() }
 
 func (n formerNames) successors() Successors {
@@ -188,10 +187,10 @@ func (n formerNames) successors() Successors {
 // isOrWasNamed reports whether other is name itself, or one of its former names that has not been reused. Several names can have the same
 // former name.
 func (n formerNames) isOrWasNamed(name, other string) bool {
-	return name == other || !n.isCurrent(other) && slices.Contains(n[name], other)
+	return name == other || !n.isConfigured(other) && slices.Contains(n[name], other)
 }
 
-func (n formerNames) isCurrent(name string) bool {
+func (n formerNames) isConfigured(name string) bool {
 	_, found := n[name]
 	return found
 }
@@ -200,7 +199,7 @@ func (n formerNames) isCurrent(name string) bool {
 func (n formerNames) withFormer(name string) []string {
 	list := []string{name}
 	for _, former := range n[name] {
-		if !n.isCurrent(former) {
+		if !n.isConfigured(former) {
 			list = append(list, former)
 		}
 	}

@@ -9,12 +9,15 @@ import (
 )
 
 // This file decides which endpoints a drain covers. A drain is stored under an upstream and an address, but endpoints move, addresses are
-// reused, and upstreams are renamed. The terms:
+// reused, and upstreams are renamed. For example, a drain of node1 at 10.0.0.1:1883 in upstream "emqx":
 //
-//   - A group is a node or a host that is drained as a whole.
-//   - An alias is another address of the same socket, such as emqx1.internal:1883 for 10.0.0.1:1883.
-//   - A successor is the new name of a renamed upstream.
-//   - A command has skipped an upstream that also had the drained address, but in which the command did not drain it.
+//   - follows node1 to a new address (detectMove), and spares another node at the old one (isOtherEndpoint)
+//   - survives renaming "emqx" to "brokers", its successor (matchesUpstream)
+//   - survives an undetected rename too, but only at the same address (appliesInUpstream)
+//   - spares "internal", if that upstream already had the address and the command skipped it
+//
+// A group is a node or a host that is drained as a whole. An alias is another address of the same socket. [Drains.recordsFor] finds an
+// endpoint's drains, and [Drains.Means] finds a command's endpoints.
 
 // Subject is an endpoint with the names that distinguish it from an earlier or later endpoint at the same address.
 type Subject struct {
@@ -50,12 +53,12 @@ func hostOf(address string) string { return address[:max(strings.LastIndexByte(a
 
 // recordsFor returns all drains and deletions that concern e. They were written for:
 //   - e's address
-//   - an alias of e, if e is removed and not merely unready (see [Drains.replacements])
+//   - an alias that has replaced e in its upstream, if e is removed or Gone
 //   - an earlier address of e's pod or label
 //   - e's node or host
 func (d *Drains) recordsFor(e Subject) (found []*drainRecord) {
 	found = d.recordsAtAddress(e)
-	if d.anyActive {
+	if d.anyActive { // Finding aliases reads from the system, so avoid it while nothing is drained.
 		for _, replacement := range d.replacements(e) {
 			found = append(found, d.recordsAtAddress(replacement.Subject)...)
 		}
@@ -67,8 +70,8 @@ func (d *Drains) recordsFor(e Subject) (found []*drainRecord) {
 		}
 	}
 	found = d.withDeletions(found)
-	for i := range d.groups {
-		group := &d.groups[i]
+	for i := range d.groupRecords {
+		group := &d.groupRecords[i]
 		if group.includes(e) && !d.isOtherEndpoint(group, e) {
 			found = append(found, group)
 		}
@@ -76,7 +79,6 @@ func (d *Drains) recordsFor(e Subject) (found []*drainRecord) {
 	return found
 }
 
-// recordsAtAddress returns the records that concern an endpoint because of its address.
 func (d *Drains) recordsAtAddress(e Subject) []*drainRecord {
 	return slicesx.Filter(d.byAddress[e.Address], func(r *drainRecord) bool {
 		return d.appliesInUpstream(r, e.Upstream) && !d.isOtherEndpoint(r, e)
@@ -99,15 +101,15 @@ func (d *Drains) withDeletions(found []*drainRecord) []*drainRecord {
 
 // matchesUpstream reports whether a record has the current or a former name of an upstream.
 func (d *Drains) matchesUpstream(r *drainRecord, upstream string) bool {
-	renamedOnCommandingEdge := slices.Contains(r.Former, upstream)
+	renamedOnCommandingEdge := slices.Contains(r.Former, upstream) // This edge still uses the old name.
 	if r.place.Upstream == upstream || renamedOnCommandingEdge {
 		return true
 	}
-	former, configured := d.formerNames[upstream]
+	namesBeforeLocalRename, configured := d.formerNames[upstream]
 	if !configured {
 		return d.matchesRemovedUpstream(r, upstream)
 	}
-	return slices.Contains(former, r.place.Upstream)
+	return slices.Contains(namesBeforeLocalRename, r.place.Upstream)
 }
 
 // matchesRemovedUpstream is matchesUpstream for an upstream that has left the configuration but still has connections. A renamed upstream
@@ -166,8 +168,9 @@ func (d *Drains) isOtherEndpoint(r *drainRecord, e Subject) bool {
 		return true
 	}
 	drained := r.subject().label()
-	hostHasMoved := r.addressChanged && r.DrainedWithHost != ""
-	endpointHasMoved := r.addressChanged && drained != e.label()
+	isUnnamedPartOfHost := r.DrainedWithHost != ""
+	hostHasMoved := r.movedAway && isUnnamedPartOfHost
+	endpointHasMoved := r.movedAway && drained != e.label()
 	if hostHasMoved || endpointHasMoved {
 		return true
 	}
@@ -196,15 +199,13 @@ func (r *drainRecord) isForOtherPod(uid string) bool {
 	return endpointWasOtherPod || groupHadOtherPods
 }
 
-// detectMove lets a drain follow its endpoint to a new address:
-//   - If the endpoint's label was unique in its upstream, and has left the drained address, r is added to d.byLabel. The drain then
-//     applies wherever the label appears.
-//   - If the label, or the host with which the endpoint was drained, is now only at other addresses, r.addressChanged is set. The drain
-//     then spares a different endpoint at the old address.
+// detectMove sets r.movedAway if the drained endpoint is now only at other addresses. There are two exclusive cases:
+//   - An unnamed endpoint that was drained by `--host node1` moves when node1 does.
+//   - An endpoint with a unique label moves with its label. Once the label has left the address, d.byLabel finds r wherever it appears.
 func (d *Drains) detectMove(r *drainRecord) {
 	if r.DrainedWithHost != "" {
 		addresses := d.hostAddressesOf(r.DrainedWithHost)
-		r.addressChanged = len(addresses) > 0 && !slices.Contains(addresses, hostOf(r.place.Address))
+		r.movedAway = len(addresses) > 0 && !slices.Contains(addresses, hostOf(r.place.Address))
 	}
 	if !r.Unique {
 		return
@@ -221,7 +222,7 @@ func (d *Drains) detectMove(r *drainRecord) {
 		}
 		foundElsewhere = true
 	}
-	r.addressChanged = foundElsewhere
+	r.movedAway = foundElsewhere
 	d.byLabel[drained] = append(d.byLabel[drained], r)
 }
 
@@ -236,20 +237,20 @@ func (d *Drains) hostAddressesOf(name string) (hosts []string) {
 	return slices.Compact(hosts)
 }
 
-// memberMatcher matches the endpoints of a target's node or host. t.Host is an address or a name such as node1. A host has the endpoints
-// that t.Host identifies, and the unnamed endpoints at its addresses.
+// memberMatcher matches the endpoints of a target's node or host, without aliases. t.Host is an address, or a name such as node1. A name
+// also covers the unnamed endpoints at node1's IP addresses.
 func (d *Drains) memberMatcher(t Target) func(Subject) bool {
 	if t.Node != "" {
 		return func(e Subject) bool { return e.Node == t.Node }
 	}
-	identified := d.hostNameMatcher(t.Host)
+	matchesHostName := d.hostNameMatcher(t.Host)
 	// t.Addresses are from the time of the command. Drop those that the host has left or now has in common with another node, and add none.
 	current := d.hostAddressesOf(t.Host)
 	addresses := slices.DeleteFunc(strings.Fields(t.Addresses), func(address string) bool {
 		hostHasMoved := len(current) > 0 && !slices.Contains(current, address)
-		return hostHasMoved || d.hasOtherNamedEndpoint(address, identified)
+		return hostHasMoved || d.hasOtherNamedEndpoint(address, matchesHostName)
 	})
-	return func(e Subject) bool { return identified(e) || isUnnamedAt(e, addresses) }
+	return func(e Subject) bool { return matchesHostName(e) || isUnnamedAt(e, addresses) }
 }
 
 // hostNameMatcher matches an endpoint that has host as its name, as its node or in its address, or that is on the same node as an endpoint
@@ -306,10 +307,10 @@ func (d *Drains) groupMatcher(t Target) func(Subject) bool {
 // endpointMatcher matches the target's address in the target's upstream, even after a rename, and in each upstream to which a drain has
 // passed from there.
 func (d *Drains) endpointMatcher(t Target) func(Subject) bool {
-	asRecord := recordAt(Place{Upstream: t.Upstream, Address: t.Endpoint})
+	asRecord := stubRecordAt(Place{Upstream: t.Upstream, Address: t.Endpoint})
 	ofTargetUpstream := func(r *drainRecord) bool { return r.place.Upstream == t.Upstream }
 	return func(e Subject) bool {
-		tookAddress := t.GoneName != "" && e.Name != t.GoneName
+		tookAddress := t.GoneName != "" && e.Name != t.GoneName // The target is a vanished endpoint, not e.
 		if e.Address != t.Endpoint || tookAddress {
 			return false
 		}

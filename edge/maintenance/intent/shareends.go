@@ -10,15 +10,19 @@ import (
 
 // This file decides when a manual share ends. Such a share, set with `mqedge route`, overrides a route's percentage in the configuration
 // file. An edge's file "matches" the share while it has the percentage that the command has overridden. The share ends on an edge whose
-// file stops matching, but edges get their new files at different times.
+// file stops matching, but edges get their new files at different times. So each edge keeps its own state for a gossiped share:
+//   - in force: the edge has no kindShareStatus record for it.
+//   - pending: the edge does not use it, but may still adopt it.
+//   - ended: the edge will never use it again.
+//
+// A record's stamp is its logical timestamp, which also identifies the command that wrote it.
 
 // KindAbandonedShare is the kind of the mark, a shared record which says that no running edge uses a share any more. The mark keeps edges
 // that join later from adopting the share. Deleting the share itself would also end it on edges that are stopped or cut off.
 //
-// An edge on which the share has ended writes the mark, and an edge that still uses the share objects by deleting the mark. An objection
-// counts only while the edge that made it runs. For example, when containers are replaced one by one, the last edge with the old file
-// objects and then stops, and the new edges write the mark again. That needs no action from the stopping edge, so it also works after a
-// crash or with an older version.
+// An edge on which the share has ended writes the mark. An edge that still uses the share deletes the mark, which is called an objection.
+// Once the objecting edge is gone, the others write the mark again. For example, in a rolling replacement, the last edge with the old file
+// objects until it stops. The stopping edge need not act, so this also works after a crash or with an older version.
 //
 // Gossip sends records in the order of their kinds, so a new member gets the mark before the share.
 const KindAbandonedShare = "abandoned_share"
@@ -29,35 +33,32 @@ const objectionTime = 10 * time.Second
 // shareStatus is the value of a mark, and of the local kindShareStatus record, which says that a share has ended or is pending on this
 // edge. Both have the key of the share.
 type shareStatus struct {
-	Stamp uint64 `json:"stamp"`
-	// Pending means that this edge has not used the share, but may still adopt it. Either its file does not match but is older than the
-	// command, so that the next file may match, or another edge may still object to the mark.
+	Stamp uint64 `json:"stamp"` // The share's stamp.
+	// Pending means that the edge waits for its next file, or for an objection to the mark. Otherwise the share has ended.
 	Pending bool `json:"pending,omitempty"`
 }
 
 // shareSituation is what an edge knows about a share that was set manually for all edges.
 type shareSituation struct {
 	fileMatches bool
-	justLoaded  bool // The edge has just loaded its file.
+	justLoaded  bool // The edge has just loaded its file, at startup or in a reload.
 	hasListener bool // The file has the share's listener. An agent, for example, has not, and so knows nothing about the share's future.
 
-	ended   bool // The share has ended on this edge for good.
-	pending bool // The edge has not used the share yet, but may still adopt it.
+	ended, pending bool // If neither is set, the share counts as in force here.
 
-	abandoned          bool // A mark says that no edge uses the share any more.
-	markIsNew          bool // The mark is younger than objectionTime. It matters only if abandoned is set.
+	hasMark            bool // The share has a mark.
+	markIsNew          bool // The mark, if any, is younger than objectionTime.
 	objected           bool // An edge has deleted the mark, and that edge is still running.
-	joinedAfterMark    bool // The edge joined the others after the mark was written. It matters only if abandoned is set.
+	joinedAfterMark    bool // The edge joined the others after the mark, if any, was written.
 	joinedAfterCommand bool // The edge joined the others after the share was set.
 }
 
-// shareAction is what an edge does about a share that was set manually for all edges.
 type shareAction uint8
 
 const (
 	shareUnchanged  shareAction = iota
 	shareEndHere                // The share ends on this edge, where it was never in force.
-	shareAbandon                // The share ends on this edge, which has used it, and the edge writes the mark.
+	shareEndAndMark             // The share ends on this edge, which has used it, and the edge writes the mark.
 	shareDefer                  // The share becomes pending.
 	shareAdopt                  // The pending share comes into force.
 	shareDeleteMark             // The edge still uses the share, so it deletes the mark of another edge.
@@ -71,13 +72,13 @@ func (s shareSituation) action() shareAction {
 	switch {
 	case s.ended:
 		return s.actionAfterEnd()
-	case s.abandoned && neverUsedHere:
-		return s.actionForAbandoned()
+	case s.hasMark && neverUsedHere:
+		return s.actionForMarked()
 	case !s.fileMatches:
 		return s.actionForDifferentFile()
 	case s.pending:
 		return shareAdopt
-	case s.abandoned:
+	case s.hasMark:
 		return shareDeleteMark
 	}
 	return shareUnchanged
@@ -85,16 +86,16 @@ func (s shareSituation) action() shareAction {
 
 // actionAfterEnd keeps the mark in place for a share that has ended on this edge.
 func (s shareSituation) actionAfterEnd() shareAction {
-	markIsMissing := !s.abandoned && !s.objected
+	markIsMissing := !s.hasMark && !s.objected
 	if s.hasListener && markIsMissing {
 		return shareWriteMark
 	}
 	return shareUnchanged
 }
 
-// actionForAbandoned decides about a share that has a mark, and that this edge has never used. An edge that joins just after the mark was
+// actionForMarked decides about a share that has a mark, and that this edge has never used. An edge that joins just after the mark was
 // written must not drop the share for good, because an edge that still uses the share may be about to object.
-func (s shareSituation) actionForAbandoned() shareAction {
+func (s shareSituation) actionForMarked() shareAction {
 	mayAdopt := s.fileMatches && s.markIsNew
 	switch {
 	case !mayAdopt:
@@ -111,8 +112,8 @@ func (s shareSituation) actionForDifferentFile() shareAction {
 	switch {
 	case s.justLoaded && s.pending: // The file that the edge has waited for differs too.
 		return shareEndHere
-	case s.justLoaded: // The new file replaces a share that was in force here.
-		return shareAbandon
+	case s.justLoaded: // Neither ended nor pending, so the share was in force here.
+		return shareEndAndMark
 	case s.joinedAfterCommand: // The edge has joined with this file, so the file counts as newer than the command.
 		return shareEndHere
 	case s.pending:
@@ -146,7 +147,7 @@ func (b *Book) endOutdatedShares(upstreams formerNames, justLoaded bool) (err er
 	return err
 }
 
-// droppedShares returns the routes whose manual share has ended on this edge, although the file matches it, as after a rollback.
+// droppedShares returns the routes whose manual share stays ended although the file matches again, as after a rollback.
 func (b *Book) droppedShares(upstreams formerNames) (dropped []Route) {
 	b.eachRoute(upstreams, func(route Route, inFile int, ofRoute []records.Record) {
 		share, found := b.winningShare(ofRoute, inFile)
@@ -166,10 +167,10 @@ func (b *Book) followGossipedShare(share records.Record, fileMatches, justLoaded
 	switch b.situationOf(share, fileMatches, justLoaded).action() {
 	case shareEndHere:
 		return b.recordShareEnded(share)
-	case shareAbandon:
-		return errors.Join(b.markAbandoned(share), b.recordShareEnded(share))
+	case shareEndAndMark:
+		return errors.Join(b.writeMark(share), b.recordShareEnded(share))
 	case shareWriteMark:
-		return b.markAbandoned(share)
+		return b.writeMark(share)
 	case shareDefer:
 		return b.writeLocal(kindShareStatus, share.Key, shareStatus{Stamp: share.Stamp, Pending: true})
 	case shareAdopt:
@@ -191,7 +192,7 @@ func (b *Book) situationOf(share records.Record, fileMatches, justLoaded bool) s
 		hasListener:        b.hasListenerOf(share),
 		ended:              ended,
 		pending:            pending,
-		abandoned:          mark.Applies(b.Now) && decode[shareStatus](mark).Stamp == share.Stamp,
+		hasMark:            mark.Applies(b.Now) && decode[shareStatus](mark).Stamp == share.Stamp,
 		markIsNew:          b.Now.Sub(mark.Written()) < objectionTime,
 		objected:           mark.Deleted && mark.Stamp > share.Stamp && b.IsRunning(mark.Owner),
 		joinedAfterMark:    b.joinedAfter(mark.Stamp, share),
@@ -201,11 +202,11 @@ func (b *Book) situationOf(share records.Record, fileMatches, justLoaded bool) s
 
 // endedOrPending reads this edge's local record about a share. A record with another stamp is about another command, and does not count.
 func (b *Book) endedOrPending(share records.Record) (ended, pending bool) {
-	unused, _ := readLocal[shareStatus](b, kindShareStatus, share.Key)
-	if unused.Stamp != share.Stamp {
+	status, _ := readLocal[shareStatus](b, kindShareStatus, share.Key)
+	if status.Stamp != share.Stamp {
 		return false, false
 	}
-	return !unused.Pending, unused.Pending
+	return !status.Pending, status.Pending
 }
 
 // hasListenerOf reports whether the file has the listener of a share, under its current or a former name.
@@ -215,8 +216,8 @@ func (b *Book) hasListenerOf(share records.Record) bool {
 	return slices.ContainsFunc(b.View.Listeners, func(l Listener) bool { return listeners.isOrWasNamed(l.Name, route.Listener) })
 }
 
-// joinedAfter reports whether this edge began to gossip commands after a stamp. An edge that has brought a local copy of the share along,
-// for example through an upgrade, has used the share before, and does not count as new.
+// joinedAfter reports whether this edge began to gossip commands after a stamp. An edge with a local copy of the share, as
+// [Handover.Restore] makes in an upgrade, has used the share before, and does not count as new.
 func (b *Book) joinedAfter(stamp uint64, share records.Record) bool {
 	joined, _ := b.Store.Get(kindCommandSharing, sharingKey, localRecord, b.Now)
 	local, _ := b.Store.Get(KindShare, share.Key, localRecord, b.Now)
@@ -228,9 +229,9 @@ func (b *Book) recordShareEnded(share records.Record) error {
 	return b.writeLocal(kindShareStatus, share.Key, shareStatus{Stamp: share.Stamp})
 }
 
-// markAbandoned tells the other edges that this one has stopped using a share. The mark must outlast the share's record, or new edges
+// writeMark tells the other edges that this one has stopped using a share. The mark must outlast the share's record, or new edges
 // would adopt the share; see also [Book.prolongShares].
-func (b *Book) markAbandoned(share records.Record) error {
+func (b *Book) writeMark(share records.Record) error {
 	until := b.Now.Add(shareTTL + shareEndMargin)
 	mark := records.Record{Kind: KindAbandonedShare, Key: share.Key, Value: encode(shareStatus{Stamp: share.Stamp}), Until: until}
 	_, err := b.Store.Write(mark, b.Now)

@@ -40,6 +40,9 @@ func parseRoute(key string) (Route, bool) {
 
 // Share is a manually set percentage of clients for a route. It overrides the percentage in the configuration file, until the file changes
 // that percentage or drops the route.
+//
+// Edges reload at different times, so a gossiped share can end on one edge while its record still applies on others. A gossiped share can
+// also be pending, while an edge waits for a matching file. shareends.go records both states.
 type Share struct {
 	Size   int    // Thousandths of a percent.
 	InFile int    // What the file said when it was set.
@@ -49,7 +52,7 @@ type Share struct {
 	record records.Record
 }
 
-// IsLocal reports whether the share is pinned: set for this edge alone. A local record may also be a mere copy of a gossiped one.
+// IsLocal reports whether the share is pinned: set for this edge alone. Record.Local is also set on copies of gossiped shares.
 func (s Share) IsLocal() bool { return decode[pin](s.record).Pinned }
 
 // shareValue is the value of a [KindShare] record, whose key is a [Route].
@@ -136,10 +139,10 @@ func (b *Book) outranks(r, other records.Record) bool {
 	if pinned != isPinned(other, b.Now) {
 		return pinned
 	}
-	return replaces(r, other)
+	return supersedes(r, other)
 }
 
-// isShareInForce reports whether a record sets a valid share, and the file has had the same share ever since the command.
+// isShareInForce reports whether a record sets a valid share that overrides inFile, and has neither ended nor is pending here.
 func (b *Book) isShareInForce(r records.Record, inFile int) bool {
 	if !r.Applies(b.Now) {
 		return false
@@ -151,8 +154,8 @@ func (b *Book) isShareInForce(r records.Record, inFile int) bool {
 	if v.File != inFile {
 		return false
 	}
-	endedHere, notYetAdoptedHere := b.endedOrPending(r)
-	return !endedHere && !notYetAdoptedHere
+	endedHere, pendingHere := b.endedOrPending(r)
+	return !endedHere && !pendingHere
 }
 
 // eachRoute calls f for each route whose share can be set, with the records about it. It does nothing if there are no share records.
@@ -188,23 +191,23 @@ func recordsOfRoute(all []records.Record, route Route, listeners, upstreams form
 	return found
 }
 
-// prolongShares prolongs the shares that are in force here, and the records that keep an ended share from returning. A kindShareStatus
-// record does that for this edge, and a gossiped [KindAbandonedShare] record for edges that join later.
+// prolongShares prolongs the shares that are in force here, and the records about unused shares: the local kindShareStatus and the
+// gossiped mark ([KindAbandonedShare]). If one of those expired before its share's record, the share would return.
 func (b *Book) prolongShares() {
 	for _, s := range b.shares(b.formerNames(kindUpstream)) {
 		b.prolong(s.record, shareTTL)
 	}
-	for _, r := range slices.Concat(b.listLocal(kindShareStatus), b.list(KindAbandonedShare)) {
-		share, _ := b.Store.Get(KindShare, r.Key, sharedRecord, b.Now)
-		if !r.Applies(b.Now) || !share.Applies(b.Now) {
+	for _, status := range slices.Concat(b.listLocal(kindShareStatus), b.list(KindAbandonedShare)) {
+		share, _ := b.Store.Get(KindShare, status.Key, sharedRecord, b.Now)
+		if !status.Applies(b.Now) || !share.Applies(b.Now) {
 			continue
 		}
-		if r.Local {
-			b.prolong(r, localStateTTL) // Other edges may use the share for months.
+		if status.Local {
+			b.prolong(status, localStateTTL) // The routine renewal: other edges may use the share for months.
 		}
-		// r must outlast the share, but another edge may have prolonged the share, and the marks of older versions last only 25 hours.
-		if r.Until.Before(share.Until) {
-			b.Store.Prolong(r.Kind, r.Key, r.Local, share.Until.Add(shareEndMargin))
+		// Catch up if another edge has prolonged the share, or an older version has written a mark for only 25 hours.
+		if status.Until.Before(share.Until) {
+			b.Store.Prolong(status.Kind, status.Key, status.Local, share.Until.Add(shareEndMargin))
 		}
 	}
 }

@@ -89,7 +89,7 @@ func (s *socketIndex) endpointsAt(address string) []sourcedEndpoint {
 	return slicesx.Filter(s.existing[s.Socket(address)], func(e sourcedEndpoint) bool { return s.sameServer(address, e.Address) })
 }
 
-// hasNode reports whether an existing endpoint says which node an address reaches.
-func (s *socketIndex) hasNode(address string) bool {
+// anySourceNamesNodeAt reports whether an existing endpoint says which node an address reaches.
+func (s *socketIndex) anySourceNamesNodeAt(address string) bool {
 	return slices.ContainsFunc(s.endpointsAt(address), func(e sourcedEndpoint) bool { return e.Node != "" })
 }

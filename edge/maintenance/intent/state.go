@@ -15,8 +15,8 @@ type State struct {
 	Emptied []string
 
 	Shares map[Route]Share // The manually set shares that replace those in the file.
-	// DroppedShares are the routes whose gossiped manual share has ended on this edge, although the configuration file has the
-	// percentage that the command has overridden. For example, a reload has changed that percentage, and was then rolled back.
+	// A manual share ends for good when a reload changes the route's percentage. DroppedShares lists, for the log, the routes whose
+	// gossiped share has ended although the file has the overridden percentage, as after a rollback.
 	DroppedShares []Route
 	Reroutes      []Reroute
 	Rebalances    []Rebalance
@@ -34,7 +34,7 @@ type EndpointState struct {
 	Name, Node  string
 	Pod         string // As in [Endpoint].
 	Connections int
-	Absent      bool // It is not in its pool any more.
+	Absent      bool // It is not in its pool, but has connections or may return.
 	Removed     bool // Its upstream is not in the configuration any more.
 	Gone        bool // No source has it, and it has no connections.
 
@@ -48,7 +48,7 @@ type EndpointState struct {
 	notBroker bool // From [Upstream].OtherService.
 }
 
-// Subject returns what identifies the endpoint.
+// Subject returns the endpoint's identity.
 func (e EndpointState) Subject() Subject { return Subject{e.Place, e.Name, e.Node} }
 
 // SeemsStopped reports whether the endpoint has no connections, and a check or discovery has found it out of operation.
@@ -59,7 +59,8 @@ func (e EndpointState) SeemsStopped() bool {
 // isCurrent reports whether the endpoint is still in the view, and in an upstream of the current configuration.
 func (e EndpointState) isCurrent() bool { return !e.Gone && !e.Removed }
 
-// drainedAsLast reports whether the endpoint's drain command emptied its upstream. [Book.Drain] sets Guarded in all other cases.
+// drainedAsLast reports whether the endpoint's drain command knowingly emptied its upstream. Any other drain is Guarded: it pauses while
+// clients have nowhere to go.
 func (e EndpointState) drainedAsLast() bool { return e.Drain != nil && !e.Drain.record.Guarded }
 
 // Desired derives the state from the stored commands. It writes nothing.
@@ -120,7 +121,7 @@ func (s *State) emptied(selected func(EndpointState) bool) (upstreams []string) 
 	currentNames := s.Drains.formerNames.currentByFormer()
 	for _, e := range s.Endpoints {
 		upstream := cmp.Or(currentNames[e.Upstream], e.Upstream)
-		if !s.Drains.formerNames.isCurrent(upstream) {
+		if !s.Drains.formerNames.isConfigured(upstream) {
 			continue
 		}
 		if !selected(e) || slices.Contains(upstreams, upstream) {
@@ -133,8 +134,8 @@ func (s *State) emptied(selected func(EndpointState) bool) (upstreams []string) 
 	return upstreams
 }
 
-// hasEndpointLeft reports whether an upstream has an endpoint that exists and is neither drained nor selected. An endpoint that is unready
-// or down counts, because the clients can wait for it.
+// hasEndpointLeft reports whether an upstream, given by its current name, has an endpoint that is neither drained nor selected. One that is
+// down, or Absent but expected back like an unready pod, counts, because clients can wait for it.
 func (s *State) hasEndpointLeft(upstream string, selected func(EndpointState) bool) bool {
 	for _, e := range s.Endpoints {
 		if e.Upstream != upstream || e.Drain != nil {

@@ -13,8 +13,11 @@ import (
 // This file resolves what an operator has typed into endpoints. Besides the current endpoints, a target can name Removed ones, whose
 // upstream has left the configuration but still has connections, and Gone ones, which are known only from their drain.
 //
-// An unnamed endpoint has neither a name nor a node. Only its address ties it to a drained host: 10.0.0.1:8083 is drained with node1 if
-// node1 is at 10.0.0.1:1883.
+// A node target means that node's endpoints. A host target is wider: if node1 is at 10.0.0.1:1883, `--host node1` also means the unnamed
+// endpoints (without name or node) at that IP address, such as 10.0.0.1:8083. A container's node is named CONTAINER@HOST, or CONTAINER for
+// short.
+//
+// State.Drains does the matching, because it indexes the endpoints by [Place]: upstream and address.
 
 // Target is what a drain is about: a host, a node, or an endpoint of an upstream.
 type Target struct {
@@ -96,8 +99,8 @@ func (s *State) findEndpoint(t Target) (Target, error) {
 		return t, ambiguousEndpoint(t, found)
 	}
 	e := found[0]
-	_, addressInView := s.Drains.knownEndpoints[e.Place]
-	addressReused := e.Gone && addressInView
+	_, addressInUse := s.Drains.knownEndpoints[e.Place] // The map has no Gone endpoints.
+	addressReused := e.Gone && addressInUse
 	if addressReused {
 		return Target{Upstream: e.Upstream, Endpoint: e.Address, GoneName: e.Name}, nil
 	}
@@ -149,7 +152,7 @@ func bestMatches(candidates []EndpointState, text string) []EndpointState {
 // isNodeArgument reports whether text, the only argument of a command, is to be read as a node. If text names both a node and an endpoint,
 // the endpoint wins in two cases:
 //   - The endpoint belongs to another node: "n1" is a node, and also the name of an endpoint of node n2.
-//   - The text "main" is short for the node main@host, and names just one of that node's several endpoints.
+//   - The text is only the node's short name: node main@host has two endpoints, "main" and "ws", so "main" means the first.
 func (s *State) isNodeArgument(text string) bool {
 	node, err := s.findNode(text)
 	if err != nil {
@@ -179,8 +182,7 @@ func (s *State) belongsToNode(e EndpointState, node Target) bool {
 	})
 }
 
-// findNode returns the node with this name. It also accepts the name of a container without its host, if only one host has such a
-// container.
+// findNode returns the node with this full name, or with this short name if that is unambiguous.
 func (s *State) findNode(name string) (Target, error) {
 	all := nodesOf(s.Endpoints)
 	if slices.Contains(all, name) {
@@ -266,7 +268,7 @@ func (s *State) WithoutNodes(t Target) (targets []Target) {
 	if t.Host != "" {
 		targets = append(targets, Target{Host: t.Host})
 	}
-	const local = false
+	const local = false // The targets are for another edge, so skip aliases at this machine's loopback addresses.
 	targetEndpoints := s.Of(t)
 	for _, e := range s.Drains.endpointsToRecord(t, targetEndpoints, local) {
 		coveredByHost := t.Host != "" && onHost(e.Subject(), t.Host)
