@@ -18,10 +18,10 @@ type Preparation struct {
 }
 
 // Notifier is an upstream of the old process that passes on its notifications: hook calls that were acknowledged to EMQX, but are not yet
-// delivered. KeepNotifications puts a batch back, and makes the upstream deliver again itself; see [exhook.Upstream].
+// delivered to a hook server.
 type Notifier interface {
-	TakeNotifications() exhook.PassedNotifications
-	KeepNotifications(exhook.PassedNotifications)
+	TakeNotifications() exhook.PassedNotifications // Removes a batch, and stops the upstream's own deliveries.
+	KeepNotifications(exhook.PassedNotifications)  // Puts a batch back, and resumes the deliveries.
 }
 
 const (
@@ -76,12 +76,13 @@ func (s *Sender) passNotifications(ctx context.Context, p *notificationSource) b
 	return true
 }
 
-// Remaining is what the old process still has after [Sender.Complete].
+// Remaining is what the old process still has after [Sender.Complete]. After two upgrades in quick succession, the old process's own
+// predecessor may still be running, and handing connections over to it.
 type Remaining struct {
 	Own       func() int          // Counts the old process's connections.
-	Earlier   func() int          // Counts the connections of still older processes, which may yet hand them over.
+	Earlier   func() int          // Counts the connections of its predecessors.
 	Unserved  func() int          // Counts the connections in Own and Earlier that are still being set up.
-	Stalled   func() bool         // True if the old process is delivering no notifications; see [Receiver.Stalled].
+	Stalled   func() bool         // True if its notification queues are empty or stuck.
 	Notifiers map[string]Notifier // By upstream name.
 }
 
@@ -99,14 +100,16 @@ func (s *Sender) Linger(ctx context.Context, r Remaining) {
 	var lastReport time.Time
 	for ctx.Err() == nil {
 		sources = slices.DeleteFunc(sources, func(p *notificationSource) bool { return !s.passNotifications(ctx, p) })
-		earlier := r.Earlier() // Read before sendLate, because a connection leaves this count only after it has arrived here.
+		// sendLate ends the late handover once neither this process nor its predecessor has more to send. So count first: otherwise the
+		// predecessor's last connection could arrive after the sending but before the counting, and be left behind.
+		earlier := r.Earlier()
 		predecessorHasConns := earlier > 0
 		if s.sendLate(predecessorHasConns) != nil {
 			break
 		}
 		if time.Since(lastReport) >= drainingInterval {
 			lastReport = time.Now()
-			// Stalled lets a quick stop of the new process give up waiting for this one. r.Stalled does not cover older processes.
+			// If the new process shuts down, it waits for this one, but may give up if stalled is set. Predecessors may still be delivering.
 			total, inSetup, stalled := earlier+r.Own(), r.Unserved(), earlier == 0 && r.Stalled()
 			if err := s.Draining(total, inSetup, stalled); err != nil {
 				break

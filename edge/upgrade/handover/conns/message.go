@@ -13,7 +13,8 @@ import (
 // protocolVersion is part of hello. New fields, and new kinds of messages that can be ignored, do not change it.
 const protocolVersion = 1
 
-// kind says what a message is. The values are part of the protocol. The package comment shows their order and direction.
+// kind says what a message is. The values are part of the protocol. The new process sends hello and the replies received
+// and adopted. The old process sends the rest.
 type kind string
 
 const (
@@ -21,25 +22,25 @@ const (
 	prepare  kind = "prepare" // Get ready for gRPC connections. Sent only if the new process can adopt them.
 	batch    kind = "batch"   // It is followed by message.Count connections, each a [proxy.SavedConn] with its descriptors.
 	received kind = "received"
-	adopt    kind = "take over"
+	adopt    kind = "take over" // Start serving the received batch.
 	adopted  kind = "taken over"
-	complete kind = "complete"
-	draining kind = "draining"
+	complete kind = "complete" // The main handover has ended.
+	draining kind = "draining" // Reports how many connections the old process has left.
 
-	notifications kind = "notifications" // only for the upstreams that hello names
+	notifications kind = "notifications" // Carries hook calls that were acknowledged to EMQX, but are not yet delivered.
 )
 
-// message is what the processes send each other, except for the connections. Its kind determines which fields are used.
+// message is what the processes send each other, except for the connections. Each field's comment names the kinds that use it.
 type message struct {
 	Kind      kind
 	Version   int            // hello
 	Receiver  proxy.Receiver // hello
-	Hooks     []string       // hello: the upstreams that wait for the notifications of the old process
-	TakesLate bool           // hello: batches may follow complete
+	Hooks     []string       // hello: the names of the upstreams that accept notifications messages
+	TakesLate bool           // hello: the new process accepts batches even after the complete message
 	NoGossip  bool           // hello: the new process has no gossip, so the old one must leave the cluster; false from older versions
 	Count     int            // batch, draining
 	Unserved  int            // draining: those of Count that are still being set up
-	Stalled   bool           // draining: no notifications are being delivered, and no older process has connections; false from older versions
+	Stalled   bool           // draining: no notifications are being delivered, and no predecessor has connections; false from older versions
 	Refused   bool           // received: the old process keeps the batch
 	Final     Final          // complete
 
@@ -53,7 +54,7 @@ type Final struct {
 	Moved   int
 	Took    time.Duration
 	Staying map[string]int             // connections that cannot be handed over, by reason
-	Hooks   map[string]json.RawMessage // the state of upstreams of hooks, which may have changed during the upgrade
+	Hooks   map[string]json.RawMessage // the state of each hook upstream, which may have changed during the upgrade
 	State   []byte                     // the handover state of other components that change during an upgrade; nil from older versions
 
 	Notifying []string // the upstreams whose notifications follow; none from older versions

@@ -28,16 +28,16 @@ type ReceiverOptions struct {
 	// NoGossip says that this process does not take the place of the old one in gossip. It may be nil.
 	NoGossip func() bool
 
-	// Unkillable says that the old process cannot kill this one, which is in another container. Normally an old process that aborts the
-	// upgrade kills this one first. So a closed channel means that it has exited, and a received batch is served. With Unkillable, it may
-	// instead have aborted and resumed the batch, so a batch is served only after the adopt message.
+	// Unkillable says that the new process is in another container, where the old process cannot kill it. This matters if the channel closes
+	// after a batch, but before the adopt message:
+	//   - Normally the old process must have exited, because to abort it would kill the new process. So the batch is served.
+	//   - With Unkillable, the old process may have aborted and resumed the batch. So the batch is discarded.
 	Unkillable bool
 
-	// Late connections are those that the old process was still setting up at Complete. For them, these functions replace Receiver and
-	// Adopt. If the functions are nil, the old process keeps such connections.
-	TakesLate   func() bool // False once this process is shutting down.
-	AcceptsLate func(*proxy.SavedConn) bool
-	AdoptLate   func(m proxy.SavedConn, files []int) error
+	// Late connections are those that the old process was still setting up at Complete. If these functions are nil, it keeps the connections.
+	TakesLate   func() bool                                // Asked per batch. False once this process is shutting down.
+	AcceptsLate func(*proxy.SavedConn) bool                // Asked per connection. False refuses the whole batch.
+	AdoptLate   func(m proxy.SavedConn, files []int) error // Used instead of Adopt.
 
 	// These are only called if Receiver or Hooks offer something for gRPC. Prepare returns when this process is ready for gRPC connections,
 	// or when the context ends. If Notifications returns false, the old process keeps the batch.
@@ -61,9 +61,9 @@ func NewReceiver(o ReceiverOptions) *Receiver {
 // Ended is closed when Run has returned.
 func (r *Receiver) Ended() <-chan struct{} { return r.ended }
 
-// Stalled reports whether the old process is delivering no notifications, and no older process has connections. A quick stop (the default
-// shutdown) of this process may then give up waiting for it. Two reports in a row must say so, because delivery can seem stalled at the
-// moment when it resumes.
+// Stalled reports whether a quick stop (the default shutdown) may give up waiting for the old process, which systemd kills when this one
+// exits. That is so if the old process's notification queues are empty or stuck, and its own predecessors have no connections. Two reports
+// in a row must say so, because delivery can seem stuck at the moment when it resumes.
 func (r *Receiver) Stalled() bool { return r.stalls.Load() > 1 }
 
 func (r *Receiver) countStall(stalled bool) {
@@ -188,7 +188,6 @@ func (r *Receiver) receiveBatch(n int) (held []receivedConn, refused bool, err e
 	return held, refused, nil
 }
 
-// adopt serves the connections.
 func (r *Receiver) adopt(held []receivedConn) {
 	adopt := r.options.Adopt
 	if r.complete {
