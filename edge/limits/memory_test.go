@@ -59,16 +59,18 @@ func TestGoIsLeftRoomForSomeGarbageHoweverMuchOthersUse(t *testing.T) {
 }
 
 func TestWhatCountsAgainstTheGoMemoryLimitIsMoreThanWhatIsNeeded(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // A collection in the background could reduce the garbage to nothing.
+	debug.FreeOSMemory()
 	used, garbage := goMemory()
-	if used < 1<<20 || garbage == 0 || garbage > used {
+	if used < 1<<20 || garbage > used {
 		t.Errorf("%d used, %d of that garbage", used, garbage)
 	}
 	held := make([]byte, 64<<20)
 	for i := range held {
 		held[i] = 1
 	}
-	if more, _ := goMemory(); more < used+60<<20 {
-		t.Errorf("%d used, and with 64 MiB more %d", used, more)
+	if more, garbage := goMemory(); more < used+60<<20 || garbage < 60<<20 {
+		t.Errorf("%d used, and with 64 MiB more %d, of which %d may be garbage", used, more, garbage)
 	}
 	debug.FreeOSMemory()
 	all, garbage := goMemory()
