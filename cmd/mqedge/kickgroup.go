@@ -26,7 +26,7 @@ func (k *kick) runGroup(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		return err
 	}
 	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
-	scope := k.missedEdges.actualScope(ctx, c, result.On)
+	scope := k.missedEdges.actualScope(ctx, c, result.On) // Where the kick applies, such as "all edges".
 	switch {
 	case k.asJSON:
 		err = printJSON(out, result)
@@ -40,12 +40,13 @@ func (k *kick) runGroup(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	}
 	warnUnsaved(errs, result.Unsaved)
 	k.noteUnchecked(ctx, c, errs, result)
-	switch unconfirmed := terminal.Unconfirmed(result); {
+	alsoBlocks := k.Lasts != 0 // A block is useful even if no client is connected now.
+	switch edgeFailures := terminal.Unconfirmed(result); {
 	case err != nil:
 		return err
-	case len(unconfirmed) > 0:
-		return &failure{exitUnreported, errors.New(strings.Join(unconfirmed, "\n"))}
-	case result.Matching == 0 && !k.DryRun && k.Lasts == 0:
+	case len(edgeFailures) > 0:
+		return &failure{exitUnreported, errors.New(strings.Join(edgeFailures, "\n"))}
+	case result.Matching == 0 && !k.DryRun && !alsoBlocks:
 		return errNoMatch
 	}
 	return nil

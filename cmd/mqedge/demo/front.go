@@ -153,7 +153,7 @@ func (f *front) buildConfig() (*configs.Config, configs.Problems) {
 	c.Upstreams = map[string]*configs.Upstream{upstreamName: &u, hooksName: &hookUpstream}
 	if addr := f.migrationTarget.Load(); addr != nil && *addr != "" {
 		n, e := configs.DefaultUpstream(), configs.DefaultEndpoint()
-		e.Address, e.Name = *addr, nodeName(addedBroker) // The name tells the edge whose hook calls belong to the endpoint.
+		e.Address, e.Name = *addr, nodeName(addedBroker) // By the name, the edge matches hook calls to this endpoint.
 		n.Endpoints, n.SendProxy = []configs.Endpoint{e}, "v2"
 		c.Upstreams[newClusterName] = &n
 		l.Routes = []configs.Route{{Upstream: newClusterName}} // Its share is 0% at first.

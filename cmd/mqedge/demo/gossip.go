@@ -96,7 +96,7 @@ func (d *demo) addBroker(ctx context.Context) {
 	}
 	d.screen.logf("Broker %d (%s) is new. The agent announces it. The configuration of the edge stays the same, and after %s the edge uses the broker (source: %s). "+
 		"Another third of the devices reconnects now.", addedBroker+1, addr, took, e.Source)
-	const firstDevice = 1 // The third that begins at 0 has reconnected in reviveBroker.
+	const firstDevice = 1 // Devices 1, 4, 7 and so on. An earlier scene has reconnected devices 0, 3, 6.
 	result := d.reconnectEveryThird(ctx, firstDevice, addedBroker)
 	if ctx.Err() != nil {
 		return
@@ -125,7 +125,7 @@ func (d *demo) withdrawBroker(ctx context.Context) {
 	took, now := time.Since(began), d.fleet.snapshot()
 	moved, remaining := d.countElsewhere(addedBroker, leaving), len(d.cluster.clientsOf(addedBroker))
 	others := fleetSize - len(leaving)
-	kept := countUndisturbed(before, now, leaving)
+	kept := countUndisturbed(before, now, leaving) // Without the devices that had to leave.
 	movedLive := countUndisturbed(before, now, nil) - kept
 	pace := newPace(departures, d.plan.drainOver, stall)
 	// The edge lists the broker until the clients that the demo's user has connected have left too.

@@ -96,7 +96,8 @@ func (p *Plan) Endpoints(clusters [][]string) (nodes map[string]map[string]strin
 			}
 		}
 		isWithin := func(cluster []string) bool { return p.isWithin(u, cluster) }
-		changesHash := u.config.HashStrict && hasNewName && (len(u.ports) > 1 || u.config.Discovers())
+		mayHaveSeveralEndpoints := len(u.ports) > 1 || u.config.Discovers()
+		changesHash := u.config.HashStrict && hasNewName && mayHaveSeveralEndpoints
 		switch {
 		case u.role == hookServer, len(names) == 0:
 		case changesHash && !slices.ContainsFunc(clusters, isWithin):

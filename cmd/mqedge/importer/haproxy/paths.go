@@ -91,6 +91,10 @@ func clientPatterns(c convert.Change, patterns []string) (all []string) {
 }
 
 // changePaths replaces each route whose requests get another path by routes with strip_path and add_path.
+//
+// One case needs extra routes. Suppose that HAProxy sends /app/* to backend a without the prefix /app, and all other paths to backend b.
+// mqedge strips exactly the route's path, so that path must be /app, which also matches a request for just /app. HAProxy sends that request
+// to b. So the result is: exactly /app to b, then /app and everything below it to a, then the rest to b.
 func (im *importer) changePaths(routes routeList) (all routeList) {
 	noted := map[string]bool{} // /ws and /WS share one note.
 	for i, r := range routes {
@@ -115,10 +119,9 @@ func (im *importer) changePaths(routes routeList) (all routeList) {
 					im.NoteRefusedPaths(l.place(), rewriteOf(l), r.Route)
 				}
 			}
-			// strip_path removes the route's own path, so a route for /app/* becomes one for /app, and now also matches the bare /app.
-			// HAProxy leaves that request to later rules, so copies of the later routes, limited to /app, go first.
-			gainedBarePath := r.StripPath && r.Path != nil && original.Path != nil && !includes(original.Path, r.Path...)
-			if gainedBarePath {
+			stripsPrefix := r.StripPath && r.Path != nil
+			matchesMoreThanHAProxy := stripsPrefix && original.Path != nil && !includes(original.Path, r.Path...)
+			if matchesMoreThanHAProxy { // The later routes decide about the bare prefix, so copies of them go first.
 				laterRoutes := routes[i+1:].forBareDirectory(replacement)
 				all = append(all, im.changePaths(laterRoutes)...)
 			}
@@ -128,8 +131,10 @@ func (im *importer) changePaths(routes routeList) (all routeList) {
 	return all
 }
 
-// forBareDirectory narrows the routes to the path of stripRoute, such as /app. It drops the first refusal and all after it, because
-// in mqedge a refusal of /app also refuses /app/, which stripRoute must serve. Those requests for /app then reach stripRoute.
+// forBareDirectory returns copies of the routes that match only the path of stripRoute, such as /app, and nothing below it.
+//
+// It stops at the first route that refuses, because mqedge cannot refuse /app without refusing /app/ too. So where HAProxy refuses /app,
+// mqedge serves it like /app/, and the import does not report that difference.
 func (list routeList) forBareDirectory(stripRoute configs.Route) routeList {
 	bare, _ := list.narrowedTo(stripRoute)
 	if i := slices.IndexFunc(bare, func(r backendRoute) bool { return r.Refuse }); i >= 0 {

@@ -24,12 +24,13 @@ func (im *importer) protocolOf(s *directive, to []destination, l *configs.Listen
 	for _, a := range addresses {
 		names = append(names, a[:strings.LastIndexByte(a, ':')])
 	}
-	filter, preread := im.flagOn(s, "mqtt", false), im.flagOn(s, "mqtt_preread", false)
+	requiresMQTT := im.flagOn(s, "mqtt", false) // These two directives of NGINX Plus are off by default.
+	peeksAtMQTT := im.flagOn(s, "mqtt_preread", false)
 	listenerPorts, endpointPorts := convert.Ports(l.Bind), convert.Ports(addresses)
 	protocol, why = im.Protocol(convert.Stream{
 		Said: im.protocolFlag, Front: listenerPorts, Behind: endpointPorts, Names: names,
 		TLS: l.TLS != nil, TLSBehind: im.flagOn(s, "proxy_ssl", false), Passed: im.flagOn(s, "ssl_preread", false),
-		MQTT: filter || preread, OnlyMQTT: filter,
+		MQTT: requiresMQTT || peeksAtMQTT, OnlyMQTT: requiresMQTT,
 	}, l)
 	needsConnect := func(d destination) bool { return d.conditions.ClientID != nil || d.conditions.Username != nil }
 	if protocol == "tcp" && why != convert.TLSPassed && slices.ContainsFunc(to, needsConnect) {
