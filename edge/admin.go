@@ -83,17 +83,20 @@ func (p *planner) openAdmin(replaced *adminServer) (*adminServer, error) {
 	a := &adminServer{config: c, ended: make(chan struct{})}
 	var l *net.TCPListener
 	var err error
-	key := c.Bind                                          // As in save.
+	handoverKey := c.Bind                                  // The previous process has passed its socket under this key; see save.
 	if replaced != nil && replaced.config.Bind == c.Bind { // Only the token settings have changed.
 		a.inherited = replaced.inherited
 		l, err = duplicate(replaced.listener.TCPListener)
-	} else if a.inherited = p.inheritedSockets.Find(sockets.Admin, sockets.AdminName, key, c.Bind, p.takenSockets()); a.inherited != nil {
-		l, err = a.inherited.Listen()
 	} else {
-		l, err = proxy.Listen(c.Bind)
+		a.inherited = p.inheritedSockets.Find(sockets.Admin, sockets.AdminName, handoverKey, c.Bind, p.takenSockets())
+		if a.inherited != nil {
+			l, err = a.inherited.Listen()
+		} else {
+			l, err = proxy.Listen(c.Bind)
+		}
 	}
 	if err != nil {
-		return nil, cmp.Or(p.ownAddressConflict(c.Bind, viaLoopbackPort, err), err)
+		return nil, cmp.Or(p.ownAddressConflict(c.Bind, adminAdvice, err), err)
 	}
 	a.listener = newAdminListener(l)
 	return a, nil

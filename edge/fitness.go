@@ -74,12 +74,11 @@ func (g *generation) withoutUnusedUpstreams(endpoints []maintenance.EndpointFitn
 	return endpoints
 }
 
-// excuseWrongPasswords lets a rolling restart turn authentication on. The challenger tries a wrong password on the nodes, and withholds
-// those that accept it: they get no new clients. That hits every node that awaits its restart, and would stop the rolling restart. So
-// endpoints outside the target lose this fault, if they have no other.
+// excuseWrongPasswords clears the fault "accepts a wrong password" on the endpoints outside the target, if they have no other fault.
+// When a rolling restart turns authentication on, every node that still awaits its restart has this fault, and would stop the procedure.
 //
-// The fault stays if no primary endpoint could take the target's clients, so that `mqedge drain --unless-last` refuses. The edge decides
-// this, because older versions of that command would ignore a new field in the report.
+// The challenger withholds such nodes from new clients. So the fault stays if no other primary endpoint could take the target's clients,
+// and `mqedge drain --unless-last` then refuses. The edge decides this, because older versions of that command would ignore a new field.
 func excuseWrongPasswords(endpoints []maintenance.EndpointFitness, withheld map[[2]string]string) {
 	takesClients := make(map[string]bool) // By upstream.
 	for _, f := range endpoints {

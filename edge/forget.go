@@ -13,15 +13,17 @@ func (c *control) Forget(member string) (result admin.Forgetting, _ error) {
 	if node == nil {
 		return result, errors.New("there are no members, because the configuration has no gossip section")
 	}
-	laggards, outcome, err := c.maintenance.Forget(func() (err error) {
+	writeRecord := func() (err error) {
 		result.Forgotten, err = node.Forget(member, now)
 		return err
-	}, now)
+	}
+	laggards, outcome, err := c.maintenance.Forget(writeRecord, now) // It also saves the state file, and fails during an upgrade.
 	if err != nil {
 		return result, err
 	}
-	result.Laggards = laggards                         // Members that are unreachable, or whose version cannot forget members.
-	if !errors.Is(outcome.SaveError, errNoStateFile) { // Without a file, a restart cannot bring the member back.
+	result.Laggards = laggards // Members that are unreachable, or whose version cannot forget members.
+	hasStateFile := !errors.Is(outcome.SaveError, errNoStateFile)
+	if hasStateFile { // Warn if the file could not be saved, because a restart could then bring the member back.
 		result.Unsaved = outcome.Unsaved
 	}
 	for _, m := range result.Forgotten {

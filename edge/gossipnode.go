@@ -76,7 +76,7 @@ func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, inheritedSt
 	ctx, cancel := context.WithTimeout(context.Background(), listenTimeout)
 	defer cancel()
 	if err := node.Listen(ctx); err != nil {
-		if conflict := p.ownAddressConflict(c.Bind, viaOtherPort, err); conflict != nil {
+		if conflict := p.ownAddressConflict(c.Bind, reloadAdvice, err); conflict != nil {
 			return nil, fmt.Errorf("gossip.bind: %w", conflict)
 		}
 		return nil, err

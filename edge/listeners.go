@@ -183,7 +183,7 @@ func (p *planner) useSocket(listener string, i int, addr string) error {
 			from := p.inheritedSockets.Find(sockets.Listener, listener, key, addr, p.takenSockets())
 			bound, err := p.bind(addr, from, p.g.config.Listeners[listener])
 			if err != nil {
-				return nil, cmp.Or(p.ownAddressConflict(addr, viaOtherPort, err), suggestFreebind(err, listener))
+				return nil, cmp.Or(p.ownAddressConflict(addr, reloadAdvice, err), suggestFreebind(err, listener))
 			}
 			return &socket{Socket: bound, component: componentName, inherited: from}, nil
 		},

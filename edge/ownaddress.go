@@ -13,8 +13,8 @@ import (
 // Each of these texts completes the advice "reload twice, ..." in ownAddressConflict. The admin server must take its detour on loopback,
 // because on any other address it would refuse the second reload without a token.
 const (
-	viaOtherPort    = "first with another port and then with this one"
-	viaLoopbackPort = "first with another port of 127.0.0.1 and then with this address; give each reload the previous address with --admin"
+	reloadAdvice = "first with another port and then with this one"
+	adminAdvice  = "first with another port of 127.0.0.1 and then with this address; give each reload the previous address with --admin"
 )
 
 // ownAddressConflict explains a failure to listen on addr if mqedge itself is in the way, as when 127.0.0.1 is changed to 0.0.0.0. Reloads

@@ -1,5 +1,5 @@
-// Package statefile saves the store of package records in the state file, so that commands such as `mqedge drain` stay in force after a
-// restart. The file holds a snapshot of all records except secrets.
+// Package statefile saves a [records.Store] in the state file, so that commands such as `mqedge drain` stay in force after a restart.
+// The file holds a snapshot of all records except secrets.
 package statefile
 
 import (
@@ -183,8 +183,8 @@ func (f *File) report(err, previous error) error {
 	return f.writeErr.Set(err)
 }
 
-// write replaces the file, if the clock has been set, or if a record has changed that belongs in it and is remembered for longer than
-// minLifetime.
+// write replaces the file if a record has changed or the system clock has been set. Changes of secrets, which are never saved, and of
+// records that will be forgotten within minLifetime do not count.
 func (f *File) write(minLifetime time.Duration) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -1,7 +1,7 @@
 package evict
 
-// Results are all counts of live moves. The moves that are in flight when an upgrade begins finish in the previous process, which
-// therefore passes its counts on again at the end.
+// Results holds the statistics of live moves, in which a client changes its node but stays connected. Moves that are in flight when an
+// upgrade begins finish in the previous process. So that process sends the statistics to its successor once more when it has finished.
 type Results struct {
 	ByGoal     map[string]LiveStats `json:"goals,omitempty"`
 	ByUpstream map[string]LiveStats `json:"upstreams,omitempty"`
@@ -39,8 +39,8 @@ func (t *Tracker) restoreResults(endpoints []Count) {
 	defer t.mu.Unlock()
 	for _, count := range endpoints {
 		if count.Results != nil {
-			countsOrNil := t.watched[count.Place]
-			t.addWatched(count.Watched, countsOrNil).Results = count.Results
+			existing := t.watched[count.Place] // If this process does not track the endpoint yet, addWatched creates its counts.
+			t.addWatched(count.Watched, existing).Results = count.Results
 		}
 	}
 }
