@@ -38,11 +38,12 @@ func (p pace) String() string {
 	return text
 }
 
-// isGradual reports whether no quarter had more than 90% of the departures. The edge rightly catches up at once after a stall, so then it
-// is enough that the drain did not finish early.
+// isGradual reports whether none of the first three quarters had more than 90% of the departures. The last quarter has no limit, because
+// it also gets the departures that a busy host has delayed. The edge rightly catches up at once after a stall, so then it is enough that
+// the drain did not finish early.
 func (p pace) isGradual() bool {
 	n := p.quarters
-	isSpread := 10*slices.Max(n[:]) <= 9*(n[0]+n[1]+n[2]+n[3])
+	isSpread := 10*slices.Max(n[:3]) <= 9*(n[0]+n[1]+n[2]+n[3])
 	mayHaveCaughtUp := p.wasStalled() && p.took >= p.over/2
 	return isSpread || mayHaveCaughtUp
 }

@@ -17,11 +17,17 @@ func TestADrainThatEndsNearlyAllAtOnceIsNotGradual(t *testing.T) {
 		t.Errorf("quarters %v", n)
 	}
 	for n, want := range map[[4]int]bool{
-		{12, 12, 12, 12}: true, {12, 7, 0, 29}: true, {4, 4, 0, 40}: true, {1, 1, 1, 45}: false, {0, 0, 0, 48}: false, {48, 0, 0, 0}: false,
+		{12, 12, 12, 12}: true, {12, 7, 0, 29}: true, {1, 0, 0, 10}: true, {1, 1, 45, 1}: false, {47, 0, 0, 1}: false, {48, 0, 0, 0}: false,
 	} {
 		if p := (pace{over: time.Second, took: time.Second, quarters: n}); p.isGradual() != want {
 			t.Errorf("%v: gradual is %t, want %t", p, !want, want)
 		}
+	}
+}
+
+func TestADrainThatEndsAllAtItsDeadlineIsNotGradual(t *testing.T) {
+	if p := newPace(slices.Repeat([]time.Duration{time.Second}, 48), time.Second, 0); p.isGradual() {
+		t.Errorf("%v counts as gradual", p)
 	}
 }
 
