@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -80,7 +79,7 @@ func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, co
 
 func checkRereadable(files []string) error {
 	for _, file := range files {
-		if info, err := os.Stat(file); err == nil && info.Mode()&os.ModeNamedPipe != 0 {
+		if convert.IsPipe(file) {
 			return fmt.Errorf("%s is a pipe, but --ask and --live-moves read it twice: save its content in a file", file)
 		}
 	}

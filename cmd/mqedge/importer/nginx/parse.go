@@ -61,7 +61,7 @@ func parse(file string) (*directive, error) {
 	glob := filepath.Glob
 	if files, main := readDump(data); files != nil {
 		r.dump, file, glob = files, main, files.glob
-	} else if isPipe(file) {
+	} else if convert.IsPipe(file) {
 		return nil, fmt.Errorf("%s is a pipe, so included files cannot be found: name the file itself, or pipe the output of `nginx -T`", file)
 	}
 	r.size = 0
@@ -92,11 +92,6 @@ func parse(file string) (*directive, error) {
 		root.findMissingDirectories(filepath.Dir(file))
 	}
 	return root, nil
-}
-
-func isPipe(file string) bool {
-	info, err := os.Stat(file)
-	return err == nil && info.Mode()&os.ModeNamedPipe != 0
 }
 
 // restoreRejected puts back the lines that the parser drops, such as a map entry with too many values. It omits their arguments, so that
