@@ -14,32 +14,6 @@ import (
 //   - pinned: local, because the command had --local or the edge does not share commands. Commands on other edges cannot end it.
 //   - a local copy of a shared record, which stays in force if the edge stops sharing.
 
-// The kinds of records that commands write.
-const (
-	KindDrain     = "drain"
-	KindHostDrain = "drain_host"
-	KindShare     = "share" // A manual share: a route's percentage of clients, set by `mqedge route`.
-	KindBan       = "block"
-	KindRebalance = "rebalance"
-
-	// Older versions of mqedge ignore the following kinds. They would take any record of [KindBan] for the ban of one client id.
-	KindGroupBan = "block_group"
-	KindKick     = "kick"
-	// KindForcedReroute is --force for moving clients after a listener's percentages have changed.
-	KindForcedReroute = "force_share"
-)
-
-// The kinds of records that hold an edge's own state. They are always local.
-const (
-	kindCommandSharing = "sharing"     // Exists while the edge shares commands by gossip.
-	kindUpstream       = "upstream"    // See [nameValue].
-	kindListener       = "listener"    // See [nameValue].
-	kindWithdrawal     = "withdrawal"  // An endpoint that discovery has withdrawn.
-	kindShareStatus    = "ended_share" // A manual share that this edge does not use.
-	kindRouting        = "routing"     // A listener's percentages, and the eviction after their change.
-	kindRebalanceRun   = "rebalancing" // The latest manual rebalance of an upstream.
-)
-
 // The values of the local parameter of [records.Store.Get] and [deletion].
 const (
 	localRecord  = true
@@ -48,14 +22,6 @@ const (
 
 // sharingKey is the fixed key of the only kindCommandSharing record.
 const sharingKey = "drains"
-
-// localStateTTL is how long the records of an edge's own state last unless they are prolonged.
-const localStateTTL = 28 * 24 * time.Hour
-
-// Kinds returns the kinds of records that commands write.
-func Kinds() []string {
-	return []string{KindDrain, KindHostDrain, KindShare, KindBan, KindGroupBan, KindKick, KindRebalance, KindForcedReroute}
-}
 
 // Book reads and writes intents: operators' commands, such as drains and bans, which are kept as records. It interprets them for the edge's
 // configuration and endpoints (View) at one moment (Now).
@@ -90,38 +56,6 @@ func (b *Book) recordSharing() error {
 		return b.deleteLocal(kindCommandSharing, sharingKey)
 	}
 	return b.writeLocal(kindCommandSharing, sharingKey, struct{}{})
-}
-
-// KeepShared keeps the shared intents in force when the edge stops sharing them or joins another cluster, by making local copies.
-func KeepShared(s *records.Store, now time.Time) {
-	if _, shared := readLocal[struct{}](&Book{Store: s, Now: now}, kindCommandSharing, sharingKey); !shared {
-		return
-	}
-	for _, kind := range []string{KindDrain, KindHostDrain, KindShare, KindBan, KindGroupBan} {
-		for _, r := range s.List(kind, now) {
-			if r.Local {
-				continue
-			}
-			if local, found := s.Get(kind, r.Key, localRecord, now); found && isPinned(local, now) {
-				continue
-			}
-			r.Local = true
-			s.Merge(r, now)
-		}
-	}
-}
-
-// Prolong keeps the records from expiring that still matter to this edge. Call it at least once an hour.
-func (b *Book) Prolong() {
-	b.prolongDrains()
-	b.prolongShares()
-	for _, kind := range []string{kindCommandSharing, kindUpstream, kindListener, kindRouting, kindWithdrawal} {
-		for _, r := range b.Store.List(kind, b.Now) {
-			if r.Local && r.Applies(b.Now) {
-				b.prolong(r, localStateTTL)
-			}
-		}
-	}
 }
 
 // prolong renews a record after half of its time, so that it is rarely saved and sent again.

@@ -300,18 +300,18 @@ func (d *Drains) goneEndpoints(v *View) (gone []EndpointState) {
 }
 
 // prolongDrains prolongs the drains of the endpoints that this edge has, together with the deletions that override them.
-func (b *Book) prolongDrains() {
+func (b *Book) prolongDrains(kind string) {
 	d := b.drains()
 	for _, u := range b.View.Upstreams {
 		for _, e := range u.Endpoints {
-			b.prolongDrainsOf(e.subject(u.Name), d)
+			b.prolongDrainsOf(e.subject(u.Name), kind, d)
 		}
 	}
 }
 
 // prolongDrainsOf prolongs the drains and the deletions that concern an endpoint. It lets the deletions expire once they have no drain to
 // override. The drain of a group is prolonged with all its parts, because it ends with the last of them.
-func (b *Book) prolongDrainsOf(e Subject, d *Drains) {
+func (b *Book) prolongDrainsOf(e Subject, kind string, d *Drains) {
 	concerning := d.recordsFor(e)
 	hasDrain := slices.ContainsFunc(concerning, func(r *drainRecord) bool { return r.active })
 	if !hasDrain {
@@ -319,7 +319,7 @@ func (b *Book) prolongDrainsOf(e Subject, d *Drains) {
 	}
 	for _, r := range concerning {
 		expired := !r.active && !r.Deleted
-		if expired {
+		if expired || r.Kind != kind {
 			continue
 		}
 		b.prolong(r.Record, drainTTL)

@@ -121,6 +121,15 @@ func TestADrainLastsWhileItsEndpointExistsAndIsListedForAWeekAfterwards(t *testi
 	e.wantDrained("emqx a:1")
 }
 
+func TestDrainsOfAnEndpointAndOfAWholeHostLastForMonths(t *testing.T) {
+	e := newEdge(t, "one")
+	e.drain(Target{Host: "a"}, false)
+	e.drain(Target{Endpoint: "b:1"}, false)
+	e.runFor(60 * day)
+	e.View.Upstreams[0] = upstream("emqx", "a:1", "a:2", "b:1", "b:2")
+	e.wantDrained("emqx a:1", "emqx a:2", "emqx b:1")
+}
+
 func TestAnUpstreamIsEmptiedWhenNoEndpointInItsPoolIsLeft(t *testing.T) {
 	e := newEdge(t, "one")
 	e.drain(Target{Endpoint: "a:1"}, false)

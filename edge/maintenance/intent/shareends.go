@@ -230,7 +230,7 @@ func (b *Book) recordShareEnded(share records.Record) error {
 }
 
 // writeMark tells the other edges that this one has stopped using a share. The mark must outlast the share's record, or new edges
-// would adopt the share; see also [Book.prolongShares].
+// would adopt the share; see also [Book.prolongShareEnds].
 func (b *Book) writeMark(share records.Record) error {
 	until := b.Now.Add(shareTTL + shareEndMargin)
 	mark := records.Record{Kind: KindAbandonedShare, Key: share.Key, Value: encode(shareStatus{Stamp: share.Stamp}), Until: until}

@@ -191,13 +191,16 @@ func recordsOfRoute(all []records.Record, route Route, listeners, upstreams form
 	return found
 }
 
-// prolongShares prolongs the shares that are in force here, and the records about unused shares: the local kindShareStatus and the
-// gossiped mark ([KindAbandonedShare]). If one of those expired before its share's record, the share would return.
-func (b *Book) prolongShares() {
+// prolongShares prolongs the shares that are in force here.
+func (b *Book) prolongShares(string) {
 	for _, s := range b.shares(b.formerNames(kindUpstream)) {
 		b.prolong(s.record, shareTTL)
 	}
-	for _, status := range slices.Concat(b.listLocal(kindShareStatus), b.list(KindAbandonedShare)) {
+}
+
+// prolongShareEnds prolongs the records which say that a share is unused. They must outlast the share, or it would come into force again.
+func (b *Book) prolongShareEnds(kind string) {
+	for _, status := range b.list(kind) {
 		share, _ := b.Store.Get(KindShare, status.Key, sharedRecord, b.Now)
 		if !status.Applies(b.Now) || !share.Applies(b.Now) {
 			continue
