@@ -184,3 +184,26 @@ func TestAChangedShareEvictsOnlyClientsThatEnterOrLeaveItsUpstream(t *testing.T)
 		t.Error("the clients of a removed share stay")
 	}
 }
+
+func TestAnObjectionToAnOlderShareDoesNotKeepTheNextOneAlive(t *testing.T) {
+	newFile := otherFiles["another share"]
+	one, two := pair(t)
+	one.setShare(20_000, false)
+	one.load(newFile)
+	two.learn(one)
+	two.wantShare(20_000) // The edge still uses the share, so it objects to the mark.
+	two.setShare(0, false)
+	two.load(newFile)
+
+	// An edge with the old file sets the next share, and leaves. No other edge uses that share, and it ends with their next reload.
+	leaving := two.joinAs("leaving~1", nil)
+	leaving.setShare(30_000, false)
+	for _, e := range []*edge{one, two} {
+		e.learn(leaving)
+		e.wantShare(-1)
+		e.load(newFile)
+	}
+	two.learn(one)
+	two.runFor(time.Hour)
+	two.join(nil).wantShare(-1)
+}
