@@ -130,3 +130,22 @@ func TestAWithheldEndpointThatIsShutDownCausesNoFurtherChallenges(t *testing.T) 
 		s.wantSent("")
 	})
 }
+
+func TestALateResultOfAReplacedEndpointIsIgnored(t *testing.T) {
+	withSite(t, responses{refuses, refuses}, func(t *testing.T, s *site) {
+		s.wantSent("ab")
+		s.slowDown("b", 6*time.Second)
+		s.restart("b", accepts)
+		s.wantSent("b")
+
+		// Another node takes the address, and refuses its own challenge, while the first node's acceptance is still on its way.
+		s.hasEndpoints("a")
+		s.set("b", refuses)
+		s.slowDown("b", 0)
+		s.hasEndpoints("a", "b")
+		s.wantSent("b")
+
+		time.Sleep(time.Minute)
+		s.wantSent("") // An acceptance that counted would have begun a round.
+	})
+}
