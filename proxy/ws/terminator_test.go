@@ -145,6 +145,23 @@ func TestTheClientGetsTheCloseCodeOfRFC6455(t *testing.T) {
 	}
 }
 
+func TestAReservedOrUnassignedCloseCodeIsNotSentBack(t *testing.T) {
+	for sent, want := range map[uint16]uint16{
+		999: CloseProtocolError, 1000: 1000, 1003: 1003,
+		1004: CloseProtocolError, 1006: CloseProtocolError, 1007: 1007, 1014: 1014,
+		1015: CloseProtocolError, 2999: CloseProtocolError, 3000: 3000, 4999: 4999,
+		5000: CloseProtocolError,
+	} {
+		terminator := NewTerminator()
+		if _, err := terminate(terminator, mask(closeFrame(sent))); !errors.Is(err, io.EOF) {
+			t.Errorf("error after a close frame with the code %d = %v, want EOF", sent, err)
+		}
+		if got := string(terminator.Reply()); got != closeFrame(want) {
+			t.Errorf("reply to the code %d = %q, want a close frame with the code %d", sent, got, want)
+		}
+	}
+}
+
 func TestAConnectionEndsWithOneCloseFrameBetweenPackets(t *testing.T) {
 	disconnect := frame(0x82, "\xe0\x01\x98") + closeFrame(CloseGoingAway)
 	for name, c := range map[string]struct{ before, final, want string }{
