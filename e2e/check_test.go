@@ -9,7 +9,7 @@ import (
 
 // The systemd unit reloads with mqedge check. If check approved one of these files, the reload would seem to succeed, and mqedge would fail
 // at the next boot.
-func TestCheckAndRunRefuseAFileThatCannotStartOnAnyHost(t *testing.T) {
+func TestLongCheckAndRunRefuseAFileThatCannotStartOnAnyHost(t *testing.T) {
 	t.Parallel()
 	edgeOnly := simple("127.0.0.1:0")
 	withGossip := func(keys string) string { return edgeOnly + "gossip: {" + keys + "}\n" }

@@ -65,7 +65,7 @@ func (l *upgradable) wantWrongPasswordsRefused(listener string) {
 // roundRobin changes the configuration of a site, so that devices which disconnect at once still reach every node.
 func roundRobin() []string { return []string{"least_conn", "round_robin"} }
 
-func TestANodeThatStartedBeforeTheEdgeIsWithheldUntilItRefusesAWrongPassword(t *testing.T) {
+func TestLongANodeThatStartedBeforeTheEdgeIsWithheldUntilItRefusesAWrongPassword(t *testing.T) {
 	t.Parallel()
 	s := newRollingSite(t)
 	checkPasswordsAt(s.n1, s.n2)

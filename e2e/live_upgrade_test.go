@@ -16,7 +16,7 @@ func TestLongLiveMovesWorkAfterAReloadAndAnUpgrade(t *testing.T) {
 	r.awaitOn(r.a, len(devices))
 }
 
-func TestLiveMovesContinueThroughAnUpgrade(t *testing.T) {
+func TestLongLiveMovesContinueThroughAnUpgrade(t *testing.T) {
 	t.Parallel()
 	r := startLiveRig(t)
 	devices := append(r.devicesWithWills(), r.devices(plainKind)...)

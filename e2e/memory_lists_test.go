@@ -8,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-func TestALargeListIsUsedAndOneThatDoesNotFitIsPostponed(t *testing.T) {
+func TestLongALargeListIsUsedAndOneThatDoesNotFitIsPostponed(t *testing.T) {
 	t.Parallel()
 	e := newEdge(t, fmt.Sprintf(`
 listeners:

@@ -117,7 +117,7 @@ func pausedDrainIsCanceledAndForced(t *testing.T, first, second string) {
 	}
 }
 
-func TestAPausedRebalanceIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
+func TestLongAPausedRebalanceIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
 	t.Parallel()
 	pausedRebalanceIsCanceledAndForced(t, mqedge, mqedge)
 }

@@ -41,7 +41,7 @@ func TestARollingRestartKeepsTheClientsOfBothEdgesConnected(t *testing.T) {
 	})
 }
 
-func TestARollingRestartStopsAtAFailingCommandAndSaysHowToContinueOrGiveUp(t *testing.T) {
+func TestLongARollingRestartStopsAtAFailingCommandAndSaysHowToContinueOrGiveUp(t *testing.T) {
 	t.Parallel()
 	s := startRollingSite(t)
 	failAt := func(j *job, value string, n *rollingNode) {
