@@ -83,7 +83,7 @@ func TestTheStreamLimitOfTheServerIsRespected(t *testing.T) {
 	}
 }
 
-func TestEachWrongAnswerIsAFailedCallWithItsReason(t *testing.T) {
+func TestLongEachWrongAnswerIsAFailedCallWithItsReason(t *testing.T) {
 	for want, wrong := range map[string]func(http.ResponseWriter, *http.Request){
 		"the answer does not belong to the call": func(w http.ResponseWriter, r *http.Request) {
 			head(w)
@@ -162,6 +162,7 @@ func TestCallsFailWithTheirConnectionOrAfterTheGracePeriod(t *testing.T) {
 		answer(w, r)
 	})
 	cs = dialed(t, addr, callers)
+	cs.IgnoreWriteDeadlines()
 	silent.Store(true)
 	opts := atRate
 	opts.Grace = 50 * time.Millisecond
