@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/google/pprof/profile"
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testrace"
@@ -20,7 +20,7 @@ import (
 // What Go's crypto packages allocate does not count, because it changes with each release of Go.
 //
 // If the test fails, it lists the lines that allocate. Remove the new allocation, or raise the limit and give the reason in the commit.
-func TestAConnectionAllocatesFewObjectsInOwnCode(t *testing.T) {
+func TestLongAConnectionAllocatesFewObjectsInOwnCode(t *testing.T) {
 	t.Parallel()
 	const connections, devices = 200, 50 // With few client ids, the growth of the tables that count them stays small.
 	for name, c := range map[string]struct {
@@ -42,6 +42,7 @@ upstreams:
   emqx: {send_proxy: v2, endpoints: %s}
 `, pki.server().yaml(), endpoints(startBroker(t).Addr())))
 			e.cmd.Env = append(e.cmd.Env, "GODEBUG=memprofilerate=1") // The heap profile then has every allocation.
+			e.cmd.Env = append(e.cmd.Env, "GOGC=off")                 // Each collection would make the pools allocate again.
 			e.launch()
 			e.awaitReady()
 
@@ -61,7 +62,9 @@ upstreams:
 				e.awaitMetric(`mqedge_tls_handshakes_total{listener="mqtts",result="resumed"}`, connections-1)
 			}
 
-			total, listing := perConnection(ownAllocations(t, e.call("GET", "/debug/pprof/heap?gc=1&debug=1")), connections)
+			// The profile as text would cost the edge seconds of CPU time, and on a busy host outlast the admin address's write timeout.
+			heap := must.Value(profile.ParseData([]byte(e.call("GET", "/debug/pprof/heap?gc=1"))))(t)
+			total, listing := perConnection(ownAllocations(heap), connections)
 			limit := c.limit
 			if testrace.Enabled && c.tls {
 				limit += 2 // The race detector turns off an optimisation of slices.Grow, which the setup calls for CONNECT and for CONNACK.
@@ -73,39 +76,38 @@ upstreams:
 	}
 }
 
-// ownAllocations returns how many objects each line of mqedge's code has allocated in the event loops, according to a heap profile as text.
-func ownAllocations(t *testing.T, profile string) map[string]int {
-	t.Helper()
-	allocated := regexp.MustCompile(`(?m)^\d+: \d+ \[(\d+): \d+\] @`)
-	inLoop := regexp.MustCompile(`relay\.\(\*(loop\)\.run|coroutine\)\.body)\+`)
+// ownAllocations returns how many objects each line of mqedge's code has allocated in the event loops.
+func ownAllocations(heap *profile.Profile) map[string]int {
+	isLoop := func(frame profile.Line) bool {
+		name := frame.Function.Name
+		return strings.HasSuffix(name, "relay.(*loop).run") || strings.HasSuffix(name, "relay.(*coroutine).body")
+	}
 	byLine := make(map[string]int)
-	for record := range strings.SplitSeq(profile, "\n\n") {
-		count := allocated.FindStringSubmatch(record)
-		if count == nil || !inLoop.MatchString(record) {
+	for _, sample := range heap.Sample {
+		var stack []profile.Line // The innermost frame comes first.
+		for _, location := range sample.Location {
+			stack = append(stack, location.Line...)
+		}
+		if !slices.ContainsFunc(stack, isLoop) {
 			continue
 		}
-		line, isOwn := allocatingLine(record)
+		line, isOwn := allocatingLine(stack)
 		dependsOnTiming := strings.HasPrefix(line, "relay/handshakequeue") // A client whose ClientHello is late joins the queue twice.
 		if isOwn && !dependsOnTiming {
-			byLine[line] += must.Value(strconv.Atoi(count[1]))(t)
+			byLine[line] += int(sample.Value[0]) // The first value is alloc_objects.
 		}
 	}
 	return byLine
 }
 
 // allocatingLine returns the innermost line of mqedge's code in a stack, unless that line has called a crypto package.
-func allocatingLine(stack string) (line string, isOwn bool) {
-	for frame := range strings.Lines(stack) {
-		fields := strings.Fields(frame) // They are #, the address, the function and the place.
-		if len(fields) < 4 || fields[0] != "#" {
-			continue
-		}
-		function, place := fields[2], fields[len(fields)-1]
-		switch {
-		case strings.HasPrefix(function, "crypto"):
+func allocatingLine(stack []profile.Line) (line string, isOwn bool) {
+	for _, frame := range stack {
+		switch f := frame.Function; {
+		case strings.HasPrefix(f.Name, "crypto"):
 			return "", false
-		case strings.HasPrefix(function, "github.com/mqedge/"):
-			return path.Base(path.Dir(place)) + "/" + path.Base(place), true
+		case strings.HasPrefix(f.Name, "github.com/mqedge/"):
+			return fmt.Sprintf("%s/%s:%d", path.Base(path.Dir(f.Filename)), path.Base(f.Filename), frame.Line), true
 		}
 	}
 	return "", false
