@@ -50,12 +50,13 @@ upstreams:
 `, endpoints(startWebSocketBroker(t))))
 	e.awaitReadyz()
 	front := deadAddress(t)
+	// HAProxy makes its first check at once. The interval is also the timeout of a check, which must not fire.
 	startHAProxy(t, fmt.Sprintf(`listen ws
  mode http
  bind %s
  option forwardfor
  option httpchk GET /health
- server edge %s source 127.0.0.6 check inter 100ms
+ server edge %s source 127.0.0.6 check inter 1h
 `, front, e.addr("ws")))
 
 	forged := func(o *paho3.ClientOptions) { o.SetHTTPHeaders(http.Header{"X-Forwarded-For": {"203.0.113.9"}}) }
