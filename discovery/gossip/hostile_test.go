@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/memberlist"
+
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
@@ -78,18 +80,30 @@ func TestGarbageIsCountedAndDoesNoHarm(t *testing.T) {
 	sees(t, edge, "emqx", "10.0.0.1:1883")
 }
 
-func TestStreamsThatSayNothingAreBounded(t *testing.T) {
-	edge := start(t, Options{Name: "edge"})
-	var open []net.Conn
-	for range maxStreams + 50 {
-		conn, err := net.Dial("tcp", edge.Addr().String())
-		must.Succeed(t, err)
-		defer conn.Close()
-		open = append(open, conn)
+// openSilentStreams opens TCP connections to a node, and sends nothing on them.
+func openSilentStreams(t *testing.T, n *running, count int) (streams []net.Conn) {
+	t.Helper()
+	for range count {
+		conn := must.Value(net.Dial("tcp", n.Addr().String()))(t)
+		t.Cleanup(func() { conn.Close() })
+		streams = append(streams, conn)
 	}
+	return streams
+}
+
+func TestStreamsThatSayNothingAreBounded(t *testing.T) {
+	edge := start(t, Options{Name: "edge", tune: func(c *memberlist.Config) {
+		fast(c)
+		c.TCPTimeout = time.Hour // A stream that timed out would make room for one that must be refused.
+	}})
+	openSilentStreams(t, edge, maxStreams+50)
 	refused(t, edge, refusedTooMany, 50)
-	for _, conn := range open { // the edge gives up on all of them
-		conn.SetReadDeadline(time.Now().Add(30 * time.Second))
+}
+
+func TestStreamsThatSayNothingAreClosedAndMakeRoomForMembers(t *testing.T) {
+	edge := start(t, Options{Name: "edge"})
+	for _, conn := range openSilentStreams(t, edge, maxStreams) {
+		conn.SetReadDeadline(time.Now().Add(testwait.Patience))
 		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatal("a stream that says nothing is kept")
 		}
