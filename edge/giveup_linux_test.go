@@ -148,6 +148,8 @@ type usage struct {
 
 // warmUp lets the edge open its permanent connections to gRPC servers, and returns the usage without clients.
 func (c *crowd) warmUp() usage {
+	// A call waits only a second for a server that is not connected yet, which is too short on a busy host.
+	c.await("the edge has connected to each gRPC server", c.serversNotConnected)
 	var callers []*quitter
 	for _, x := range exchanges() {
 		if x.calls != "" {
@@ -164,7 +166,7 @@ func (c *crowd) warmUp() usage {
 		}
 		return problems
 	})
-	c.await("the edge has connected to each gRPC server", c.endpointsNotUp)
+	c.await("each endpoint is up", c.endpointsNotUp)
 	return usage{gauges: c.gauges(), files: openFiles(c.t), goroutines: goleak.IgnoreCurrent()}
 }
 

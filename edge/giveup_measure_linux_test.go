@@ -62,6 +62,19 @@ func (c *crowd) gauges() map[string]float64 {
 	return gauges
 }
 
+// serversNotConnected describes the gRPC servers that cannot take calls yet. Their gauges can say "up" before the edge has connected.
+func (c *crowd) serversNotConnected() (problems []string) {
+	for name, up := range c.edge.current.Load().upstreams {
+		if up.calls == nil {
+			continue
+		}
+		if servers := up.calls.carrier.Status().Providers; len(servers) == 0 || !servers[0].Connected {
+			problems = append(problems, "not connected: "+name)
+		}
+	}
+	return problems
+}
+
 func (c *crowd) endpointsNotUp() (problems []string) {
 	for _, s := range c.samples() {
 		if s.name == "mqedge_upstream_endpoint_up" && s.value != 1 {
