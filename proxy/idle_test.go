@@ -152,16 +152,21 @@ func TestTheBrokersCloseOfASilentClientIsAKeepAliveTimeout(t *testing.T) {
 	for keepAlive, want := range map[uint16]string{1: "keepalive_timeout", 600: "upstream_closed"} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
-			e := newEndpoint(t, func(c *net.TCPConn) {
-				c.Read(make([]byte, 100))
-				c.Write(connack)
-				c.SetReadDeadline(time.Now().Add(3 * time.Second))
-				c.Read(make([]byte, 1))
-				c.Close()
-			})
+			e := newEndpoint(t, nil)
 			r := newRig(t, settings(MQTT), e.addr)
 			client := r.dial(t)
-			send(t, client, testmqtt.Connect("silent", keepAlive))
+			connect := testmqtt.Connect("silent", keepAlive)
+			send(t, client, connect)
+			node := e.next(t)
+			receive(t, node, len(connect))
+			send(t, node, connack)
+			receiveText(t, client, string(connack))
+			// The relay measures the silence, and may start long after CONNACK on a busy host. A ping that arrives shows that it has started.
+			send(t, client, []byte("\xc0\x00"))
+			receiveText(t, node, "\xc0\x00")
+			node.SetReadDeadline(time.Now().Add(1500 * time.Millisecond)) // A broker allows one and a half times the keep alive.
+			node.Read(make([]byte, 1))
+			node.Close()
 			receiveEnd(t, client)
 			client.Close()
 			r.wantClosed(t, want)

@@ -19,7 +19,10 @@ import (
 // The node's PINGRESP is behind more bytes than all buffers take, and the client reads nothing until the move has given up.
 func TestASlowClientsTimeDoesNotCountAgainstItsNode(t *testing.T) {
 	t.Parallel()
-	l := plainLiveRig(t)
+	l := prepareLiveRig(t, liveTransport{})
+	l.settings.IdleTimeout = time.Hour // The client is silent during the download, however long that takes.
+	l.use(newRig(t, l.settings, l.addrs...))
+	l.connect(connects("device")["5"])
 	l.moveStageTimeout = time.Second
 	l.startMove()
 	next := l.accept()
@@ -34,8 +37,12 @@ func TestASlowClientsTimeDoesNotCountAgainstItsNode(t *testing.T) {
 	send(t, l.client, message("progress")) // The node would give up a client that it does not hear.
 	l.expect(l.old, message("progress"))
 	<-time.After(4 * l.moveStageTimeout) // A node gets three times that for its PINGRESP.
-	_, err := io.CopyN(io.Discard, l.client, int64(firmwareParts*len(firmwarePart())))
-	must.Succeed(t, err)
+	part := firmwarePart()
+	for range firmwareParts { // On a busy host the whole download can outlast the sockets' deadline, so each part gets its own.
+		l.client.SetDeadline(time.Now().Add(testTimeout))
+		l.old.SetDeadline(time.Now().Add(testTimeout))
+		must.Value(io.ReadFull(l.client, part))(t)
+	}
 	testwait.Until(t, "the connection can move again", func() bool { return l.conn().Obstacle() == "" })
 	l.exchange(l.old)
 }

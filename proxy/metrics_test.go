@@ -131,22 +131,29 @@ mqedge_tls_handshakes_total{listener="test",result="resumed"} 0
 // the part of whoever has caused it.
 func TestTheTimeToConnackShowsWhoNeededIt(t *testing.T) {
 	t.Parallel()
-	const slow = brief // mqedge may begin to wait later than the test does, so only half of this delay has to show.
+	const slow = brief // Without event loops, mqedge may begin to wait later than the test does, so only half of this delay has to show.
+	delay := func(t *testing.T, r *rig) {
+		// The only event loop runs one setup at a time. So once it has turned to another client, the first setup has begun to wait.
+		awaited := r.reclaimer.countAwaited()
+		r.dial(t)
+		testwait.Until(t, "another client is awaited", func() bool { return r.reclaimer.countAwaited() > awaited })
+		<-time.After(slow)
+	}
 	for _, who := range []string{"client", "emqx"} {
 		t.Run(who, func(t *testing.T) {
 			t.Parallel()
 			e := newEndpoint(t, nil)
 			r := newRig(t, settings(MQTT), e.addr)
 			client := r.dial(t)
-			testwait.Until(t, "the connection", func() bool { return r.Stats().Active == 1 })
+			testwait.Until(t, "the client is awaited", func() bool { return r.reclaimer.countAwaited() == 1 })
 			if who == "client" {
-				<-time.After(slow)
+				delay(t, r)
 			}
 			send(t, client, connects("dev-7")["5"])
 			server := e.next(t)
 			receive(t, server, len(connects("dev-7")["5"]))
 			if who == "emqx" {
-				<-time.After(slow)
+				delay(t, r)
 			}
 			send(t, server, connack)
 			receive(t, client, len(connack))
