@@ -278,10 +278,12 @@ func TestWhatAnEndpointSentBeforeItDiedStillArrives(t *testing.T) {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
 			g := newRig(t, v.impatient(), Options{})
-			g.client.Write([]byte("unread by the server"))
-			testwait.Until(t, "the client has sent something", func() bool { n, _ := g.pair.Bytes(); return n > 0 })
-			g.server.Write([]byte("bye"))
+			g.client.Write([]byte("mostly unread by the server"))
+			// The pair counts bytes before it writes them, so only a read shows that they have reached the server.
 			buf := make([]byte, 3)
+			g.server.SetReadDeadline(time.Now().Add(patience))
+			must.Value(io.ReadFull(g.server, buf))(t)
+			g.server.Write([]byte("bye"))
 			g.client.SetReadDeadline(time.Now().Add(patience))
 			_, err := io.ReadFull(g.client, buf)
 			must.Succeed(t, err)
