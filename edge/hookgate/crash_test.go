@@ -2,11 +2,13 @@ package hookgate_test
 
 import (
 	"errors"
+	"maps"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
@@ -93,4 +95,42 @@ func TestAHealthyNodeIsNotWithheldForASiblingAfterAnOutage(t *testing.T) {
 			})
 		})
 	}
+}
+
+// addUpstream gives the member a second upstream. The result can only simulate outages there.
+func (m *member) addUpstream(endpoints string) *member {
+	second := &member{t: m.t, pool: balancer.New("second", balancer.Options{})}
+	second.pool.Update(endpointsOf(endpoints))
+	m.config.Upstreams = maps.Clone(m.config.Upstreams)
+	m.config.Upstreams["second"] = hookgate.Upstream{Pool: second.pool, Policy: hookgate.Avoid, Prober: m}
+	m.Configure(m.config)
+	return second
+}
+
+func TestAnOutageOfAnotherClusterOnTheHostIsNoCrashOfTheNode(t *testing.T) {
+	for own, others := range map[string]string{
+		"10.0.0.1:1883 node1, " + endpoint + " node2": "10.0.0.1:1893 other1, 10.0.0.2:1893 other2",
+		"10.0.0.1:1883, " + endpoint:                  "10.0.0.1:1893, 10.0.0.2:1893",
+	} {
+		alone(t, func(t *testing.T, m *member) {
+			m.hasEndpoints(own)
+			otherCluster := m.addUpstream(others)
+			m.alsoSees(loaded(node))
+			otherCluster.outage()
+			m.alsoSees(loaded(sibling))
+			m.alsoSees(unloaded(sibling))
+			m.wantExcluded()
+		})
+	}
+}
+
+func TestOnePortShowsTheCrashOfANamedNode(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.hasEndpoints("10.0.0.1:1883 node1, " + endpoint + " node2")
+		m.addUpstream("10.0.0.1:8083 node1, 10.0.0.2:8083 node2")
+		m.alsoSees(loaded(oldNode))
+		m.outage()
+		m.alsoSees(failed(node))
+		m.wantExcluded(endpoint)
+	})
 }

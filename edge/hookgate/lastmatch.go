@@ -46,7 +46,9 @@ func (g *Gate) rememberMatches(endpoints []*endpoint, now time.Time) {
 		r, last := g.reports[s], g.lastMatchOf(s, now)
 		current := lastMatch{Places: refs, DownAt: last.DownAt}
 		downAt := latestOutage(down, refs)
-		isFirstOutageSinceReport := downAt.After(r.At) && !last.mayHaveCrashed(r)
+		// A node that is matched only by its host may also have got the endpoints of a neighbour there.
+		isOwnOutage := belongToOneNode(refs) || areAllDown(down, refs)
+		isFirstOutageSinceReport := isOwnOutage && downAt.After(r.At) && !last.mayHaveCrashed(r)
 		if isFirstOutageSinceReport {
 			current.DownAt = downAt
 		}
@@ -79,6 +81,18 @@ func latestOutage(down []*endpoint, refs []endpointRef) (latest time.Time) {
 		}
 	}
 	return latest
+}
+
+// belongToOneNode reports whether all endpoints have the same node name.
+func belongToOneNode(refs []endpointRef) bool {
+	return !slices.ContainsFunc(refs, func(ref endpointRef) bool { return ref.Node == "" || ref.Node != refs[0].Node })
+}
+
+// areAllDown reports whether each of refs is in down.
+func areAllDown(down []*endpoint, refs []endpointRef) bool {
+	return !slices.ContainsFunc(refs, func(ref endpointRef) bool {
+		return !slices.ContainsFunc(down, func(e *endpoint) bool { return e.ref() == ref })
+	})
 }
 
 // lastEndpoints returns the endpoints of a node, or its former ones if it has none.
