@@ -3,6 +3,8 @@ package accesslog
 import (
 	"bytes"
 	"context"
+	"io"
+	"os"
 	"time"
 )
 
@@ -104,12 +106,11 @@ func (w *writer) flush() (wrote bool) {
 	for {
 		w.writeBatch()
 		writeFailed := len(w.unwritten) > 0
-		switched := w.log.switchFile(writeFailed)
+		switched := w.switchFile(writeFailed)
 		if writeFailed && !switched {
 			return wrote
 		}
 		if writeFailed {
-			w.dropPartialLine()
 			continue
 		}
 		if !w.takeBatch() {
@@ -171,17 +172,39 @@ func (w *writer) dropPartialLine() {
 
 // switchFile switches to the file that Reopen has opened, once the old file has all earlier lines or a write to it has failed. It reports
 // whether it has switched.
-func (l *Log) switchFile(writeFailed bool) bool {
+func (w *writer) switchFile(writeFailed bool) bool {
+	l := w.log
 	l.mu.Lock()
 	if l.nextOut == nil || l.oldFileBytes > 0 && !writeFailed {
 		l.mu.Unlock()
 		return false
 	}
-	old := l.out
-	l.out, l.nextOut, l.oldFileBytes = l.nextOut, nil, 0
+	old, next := l.out, l.nextOut
+	l.out, l.nextOut, l.oldFileBytes = next, nil, 0
 	l.mu.Unlock()
+	if writeFailed && !isSameRegularFile(old, next) { // A reload reopens the file even if nobody has rotated it.
+		w.dropPartialLine()
+	}
 	_ = old.Close() // all writes were checked
 	return true
+}
+
+func isSameRegularFile(a, b io.Writer) bool {
+	infoA, infoB := regularFileInfo(a), regularFileInfo(b)
+	return infoA != nil && infoB != nil && os.SameFile(infoA, infoB)
+}
+
+// regularFileInfo returns nil unless out is a regular file.
+func regularFileInfo(out io.Writer) os.FileInfo {
+	file, ok := out.(interface{ Stat() (os.FileInfo, error) })
+	if !ok {
+		return nil
+	}
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	return info
 }
 
 func countLines(b []byte) uint64 {

@@ -355,6 +355,54 @@ func TestRotationAwayFromAFullDiskStartsOnAFreshLine(t *testing.T) {
 	}
 }
 
+// fileOnFullDisk is a real file that accepts only so many more bytes.
+type fileOnFullDisk struct {
+	*os.File
+	room int
+}
+
+func (f *fileOnFullDisk) Write(b []byte) (int, error) {
+	n, err := f.File.Write(b[:min(len(b), f.room)])
+	f.room -= n
+	if err == nil && n < len(b) {
+		err = syscall.ENOSPC
+	}
+	return n, err
+}
+
+func TestReopeningAfterAFullDiskCompletesTheCutLineOnlyInTheSameFile(t *testing.T) {
+	for name, test := range map[string]struct {
+		rotate bool
+		want   string
+		lost   uint64
+	}{
+		"the same file": {false, "line 200 - end\nline 201 - end\nline 202 - end\n", 0},
+		"a new file":    {true, "line 202 - end\n", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				path := filepath.Join(t.TempDir(), "access.log")
+				const oneLineAndABit = 20
+				l := openAs(t, path, &fileOnFullDisk{must.Value(openFile(path))(t), oneLineAndABit}, Options{})
+				stop := run(t, l)
+				for i := range 3 {
+					l.Log(&Record{Status: 200 + i})
+				}
+				<-time.After(l.retryInterval / 2)
+
+				if test.rotate {
+					must.Succeed(t, os.Rename(path, path+".1"))
+				}
+				must.Succeed(t, l.ReopenIfOnDisk())
+				stop()
+				if got := content(t, path); got != test.want || l.Lost() != test.lost {
+					t.Errorf("the file has %q, and %d lines are lost; want %q and %d", got, l.Lost(), test.want, test.lost)
+				}
+			})
+		})
+	}
+}
+
 func TestABlockedPipeNeverBlocksTrafficNorTheEnd(t *testing.T) {
 	for _, kind := range []string{"named pipe", "standard output"} {
 		t.Run(kind, func(t *testing.T) {
