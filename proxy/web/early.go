@@ -16,27 +16,30 @@ type halfCloser interface {
 // that frame without waiting for status 101, or has sent surplus empty lines after its request.
 type upgradedClient struct {
 	halfCloser
-	early       []byte // What net/http has read beyond the request.
-	framesBegun bool
+	early           []byte // What net/http has read beyond the request.
+	dropsEmptyLines bool   // Until the first frame.
 }
 
 // withEarlyBytes takes the bytes that net/http has buffered. ReverseProxy would drop them (golang/go#80875). They are removed from
 // buffered, so that a ReverseProxy without that fault does not send them a second time.
-func withEarlyBytes(client halfCloser, buffered *bufio.Reader) *upgradedClient {
+//
+// Empty lines that arrive later are dropped only for an MQTT client, because some tunnels send arbitrary bytes instead of frames.
+func withEarlyBytes(client halfCloser, buffered *bufio.Reader, isMQTT bool) *upgradedClient {
 	early := make([]byte, buffered.Buffered())
 	_, _ = buffered.Read(early) // It cannot fail, because it only empties the buffer.
-	return &upgradedClient{halfCloser: client, early: early}
+	return &upgradedClient{halfCloser: client, early: bytes.TrimLeft(early, "\r\n"), dropsEmptyLines: isMQTT}
 }
 
 // Read drops CR and LF before the first frame. No valid frame begins with either.
 func (c *upgradedClient) Read(p []byte) (int, error) {
 	for {
 		n, err := c.readEarlyFirst(p)
-		if c.framesBegun || n == 0 {
+		if !c.dropsEmptyLines || n == 0 {
 			return n, err
 		}
 		n = copy(p, bytes.TrimLeft(p[:n], "\r\n"))
-		if c.framesBegun = n > 0; c.framesBegun || err != nil {
+		c.dropsEmptyLines = n == 0
+		if n > 0 || err != nil {
 			return n, err
 		}
 	}

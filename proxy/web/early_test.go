@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"bytes"
 	"io"
+	"strings"
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // FuzzEarlyBytes lets net/http buffer the first piece of what follows a request. The other pieces arrive after the upgrade.
@@ -18,7 +20,8 @@ func FuzzEarlyBytes(f *testing.F) {
 		for _, pieces := range testfuzz.Readers(stream) {
 			buffered := bufio.NewReader(pieces)
 			buffered.Peek(1)
-			client := withEarlyBytes(readOnlyConn{Reader: pieces}, buffered)
+			const isMQTT = true
+			client := withEarlyBytes(readOnlyConn{Reader: pieces}, buffered, isMQTT)
 			if n := buffered.Buffered(); n > 0 {
 				t.Fatalf("%d bytes are still buffered, and could be sent twice", n)
 			}
@@ -28,6 +31,30 @@ func FuzzEarlyBytes(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestOnlyAnMQTTClientLosesEmptyLinesAfterTheUpgrade(t *testing.T) {
+	const sent = "\n\rdata."
+	for subprotocol, want := range map[string]string{"mqtt": "data.", "": sent} {
+		r := newBudgetRig(t, budget.Amount{Memory: 1 << 20, Files: 10})
+		header := upgradeToEcho()
+		header.Set("Sec-WebSocket-Protocol", subprotocol)
+		c := r.stream(t, "/echo", header).Body.(io.ReadWriter)
+		must.Value(io.WriteString(c, sent))(t)
+		if got := must.Value(bufio.NewReader(c).ReadString('.'))(t); got != want {
+			t.Errorf("with the subprotocol %q, the endpoint gets %q, want %q", subprotocol, got, want)
+		}
+	}
+}
+
+func TestEmptyLinesThatCameWithTheRequestAreAlwaysDropped(t *testing.T) {
+	buffered := bufio.NewReader(strings.NewReader("\r\n"))
+	buffered.Peek(1)
+	const isMQTT = false
+	client := withEarlyBytes(readOnlyConn{Reader: strings.NewReader("data")}, buffered, isMQTT)
+	if got := string(must.Value(io.ReadAll(client))(t)); got != "data" {
+		t.Errorf("the endpoint gets %q, want only the data", got)
+	}
 }
 
 type readOnlyConn struct {

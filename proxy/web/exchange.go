@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 // exchange is the state of one HTTP request and its response. It wraps the ResponseWriter of net/http, so that it sees the status, the size
@@ -336,7 +337,7 @@ func (x *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	}
 	x.stall.stop() // An upgraded connection has its own idle timeout.
 	x.status, x.upgraded = http.StatusSwitchingProtocols, true
-	client := withEarlyBytes(conn.(*wire), buffered.Reader)
+	client := withEarlyBytes(conn.(*wire), buffered.Reader, ws.OfferOf(x.request) == ws.OffersMQTT)
 	received, sent := x.conn.Bytes()
 	x.bytesAtUpgrade = [2]uint64{received - uint64(len(client.early)), sent}
 	x.adjustChargeForUpgrade()
