@@ -117,7 +117,7 @@ func startFront(t *testing.T, keys string) *edge {
 		keys, endpoints(startBroker(t).Addr())))
 }
 
-func TestRefusedSaysThatAHeaderIsTooLarge(t *testing.T) {
+func TestLongRefusedSaysThatAHeaderIsTooLarge(t *testing.T) {
 	t.Parallel()
 	const (
 		want = "header is too large"
@@ -172,7 +172,19 @@ func TestRefusedListsALargeHeaderAmongTheCausesOfAnHTTP2Error(t *testing.T) {
 	}
 }
 
-func TestRefusedSaysThatAServerNameIsMissingOnlyIfOneWouldHelp(t *testing.T) {
+func TestRefusedNamesBothAMissingServerNameAndTheWebSocketPath(t *testing.T) {
+	t.Parallel()
+	e := startFront(t, "protocol: mqtt_ws, TLS, routes: [{sni: edge.example, upstream: app}, {path: /other, upstream: app}]")
+	tryWithWebSocket(t, e.addr("front"), &tls.Config{InsecureSkipVerify: true}, "a=b")
+	said := e.awaitRefusal("no_route")
+	for _, want := range []string{"the client sent no server name", `its WebSocket path is "/mqtt"`, "check the client's path"} {
+		if !strings.Contains(said, want) {
+			t.Errorf("mqedge refused prints %q, want %q", said, want)
+		}
+	}
+}
+
+func TestLongRefusedSaysThatAServerNameIsMissingOnlyIfOneWouldHelp(t *testing.T) {
 	t.Parallel()
 	const (
 		byName  = "routes: [{sni: edge.example, upstream: app}]"

@@ -51,7 +51,11 @@ func (s *setup) decide(r *access.Request) error {
 
 func (s *setup) noRoute(r *access.Request) *refusal {
 	detail := s.settings.explainMissingSNI(&s.client, &s.peer, r)
-	if detail == nil && r.Target != "" {
+	isWebSocket := r.Target != ""
+	switch {
+	case isWebSocket && detail != nil: // Another path may have a route that needs no server name.
+		detail = fmt.Errorf("%w; %w", detail, describePath(r.Target))
+	case isWebSocket:
 		detail = describePath(r.Target)
 	}
 	return &refusal{reason: reason.NoRoute, status: 403, err: detail}

@@ -33,16 +33,21 @@ func (e NoServerName) explain() Explanation {
 	return Explanation{"the client sent no server name (SNI)" + needed, remedySNI}
 }
 
-// explainNoRoute explains why no route admits a connection. err is a [NoServerName], an error that names a WebSocket client's path, or nil.
+// explainNoRoute explains why no route admits a connection. err is nil, or a [NoServerName], or an error that names a WebSocket client's
+// path, and may also wrap a NoServerName.
 func explainNoRoute(err error) Explanation {
 	const what = "the client matches no route, or matches a route that refuses it"
-	if missing, ok := errors.AsType[NoServerName](err); ok {
-		return missing.explain()
-	}
-	if err == nil {
+	const checkPath = "check the client's path, or "
+	missing, lacksName := errors.AsType[NoServerName](err)
+	switch {
+	case err == nil:
 		return Explanation{what, remedyNoRoute}
+	case err == missing:
+		return missing.explain()
+	case lacksName:
+		return Explanation{err.Error(), checkPath + missing.explain().Remedy}
 	}
-	return Explanation{what + "; " + err.Error(), "check the client's path, or " + remedyNoRoute}
+	return Explanation{what + "; " + err.Error(), checkPath + remedyNoRoute}
 }
 
 // explainRequestWithoutRoute is like explainNoRoute, for an HTTP request or a gRPC call.
