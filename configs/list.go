@@ -85,8 +85,9 @@ func (f ListFormat[T]) read(file string, text io.ReaderAt, v filecache.Version, 
 	c := &listfile.Content[T]{Shape: listfile.Shape{Version: v}}
 	capacity, cost := 0, min(v.Size, maxListText)
 	for _, line := range newListLines(file, text, v.Size).all() {
-		// A comment shows that a list without values was emptied on purpose. In address lists, ";" and "//" begin comments too.
-		c.HasComment = c.HasComment || bytes.ContainsAny(line, "#;[") || bytes.Contains(line, []byte("//"))
+		// A comment shows that a list without values was emptied on purpose. In address lists, ";" begins a comment too. "//" does not count,
+		// so that the previous deny list stays in force if a generator pauses after such a header.
+		c.HasComment = c.HasComment || bytes.ContainsAny(line, "#;[")
 		if line[0] != '#' {
 			capacity, cost = capacity+1, cost+route.PatternMemory(line)
 		}

@@ -246,8 +246,8 @@ func FuzzListFiles(f *testing.F) {
 }
 
 // An edge applies an empty list at once only if it has a comment, because a blank file may be unfinished.
-func TestEveryKindOfCommentInAnAddressListIsNoticed(t *testing.T) {
-	for text, hasComment := range map[string]bool{"# none\n": true, "; none\n": true, "// none\n": true, "\n": false} {
+func TestOnlyAHashOrASemicolonMarksAnAddressListAsEmptiedOnPurpose(t *testing.T) {
+	for text, hasComment := range map[string]bool{"# none\n": true, "; none\n": true, "// generated\n": false, "\n": false} {
 		if c := AddressList().Parse("deny.txt", []byte(text)); !c.Empty || c.HasComment != hasComment {
 			t.Errorf("%q: the list is empty: %t, and has a comment: %t", text, c.Empty, c.HasComment)
 		}
