@@ -28,7 +28,10 @@ func (r *report) warnOfUnwritablePaths() {
 		if isCheckedElsewhere || r.failed(f.Key) || isLeftToSystemd(f.Path, leftToSystemd) {
 			continue
 		}
-		if err := checkWritable(f); err != nil {
+		switch err := checkWritable(f); {
+		case errors.Is(err, fs.ErrPermission):
+			r.warnf(f.Key, "%v; if this comes from mqedge check, first repeat that as mqedge's user", err)
+		case err != nil:
 			r.warnf(f.Key, "%v", err)
 		}
 	}
@@ -79,12 +82,12 @@ func checkAppendable(file string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return checkDirectory(filepath.Dir(linkTarget(file)))
 	case err != nil:
-		return fmt.Errorf("cannot write to %s: %v: correct the path, or give mqedge's user access to it", file, fileerror.Cause(err))
+		return fmt.Errorf("cannot write to %s: %w: correct the path, or give mqedge's user access to it", file, fileerror.Cause(err))
 	case info.IsDir() || info.Mode().Type() == fs.ModeSocket:
 		return fmt.Errorf("%s is a directory or a socket: write the path of a file or a named pipe", file)
 	}
 	if err := unix.Access(file, unix.W_OK); err != nil {
-		return fmt.Errorf("cannot write to %s: %v: make the file writable by mqedge's user", file, err)
+		return fmt.Errorf("cannot write to %s: %w: make the file writable by mqedge's user", file, err)
 	}
 	return nil
 }
@@ -103,7 +106,7 @@ func checkDirectory(dir string) error {
 		return fmt.Errorf("%s is not a directory: correct the path", dir)
 	}
 	if err := unix.Access(dir, unix.W_OK|unix.X_OK); err != nil {
-		return fmt.Errorf("cannot write to %s: %v: create the directory and make it writable by mqedge's user", dir, err)
+		return fmt.Errorf("cannot write to %s: %w: create the directory and make it writable by mqedge's user", dir, err)
 	}
 	return nil
 }

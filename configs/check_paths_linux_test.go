@@ -36,6 +36,7 @@ func TestAPathWithoutWritePermissionIsAWarning(t *testing.T) {
 		wantPathWarning(t, dir, key, "closed/new", "permission denied")
 	}
 	wantPathWarning(t, dir, "access_log.path", "read-only", "permission denied")
+	wantPathWarning(t, dir, "access_log.path", "read-only", "repeat that as mqedge's user")
 	wantPathWarning(t, dir, "gossip.state_file", "read-only", "")
 	wantPathWarning(t, dir, "tls.ticket_keys_file", "read-only", "")
 	if closed := filepath.Join(dir, "closed"); !isLeftToSystemd(closed+"/log", []string{closed}) {
