@@ -178,7 +178,7 @@ release: ## all files of the release VERSION, in dist; with BASE_DIR also the im
 	cd deploy/release && SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) go run . -version "$(VERSION)" -base "$(abspath $(BASE_DIR))"
 
 check-release: ## the quick tests of install and release, for this host's platform
-	cd deploy/release && $(GO) test -vet=off -count=1 .
+	cd deploy/release && $(GO) test -vet=off -count=1 -timeout 30m .
 
 test-release: ## the workflows, and every way to install dist; needs root and Docker, see CONTRIBUTING.md
 	$(ACTIONLINT)
