@@ -3,7 +3,6 @@
 version: "2"
 
 run:
-  go: "1.26" # go.mod's go line. By default the linter takes the toolchain line, and refuses to run if an older Go has built it.
   timeout: 15m # a first run on a small machine compiles every dependency
   allow-parallel-runners: true # else the second of two checkouts fails
 

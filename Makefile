@@ -8,7 +8,7 @@ GO          = CGO_ENABLED=$(CGO) GOFLAGS="$$(go env GOFLAGS) $(GO_FLAGS)" go
 GO_BUILD    = $(GO) build -ldflags "-s -w -X main.release=$(VERSION)"
 # Code for other systems is compiled only to find errors, which is faster without optimisation.
 CHECK_ONLY  = -gcflags='all=-N -l -dwarf=false'
-LINT        = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+LINT        = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 ACTIONLINT  = $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK = $(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0
 FUZZ       ?= .
@@ -23,8 +23,6 @@ BUILD_STATIC    = $(GO_BUILD) -o mqedge ./cmd/mqedge
 BUILD_LIBCRYPTO = $(GO_BUILD) -tags libcrypto -o mqedge-libcrypto ./cmd/mqedge
 # This script chooses between the two builds. With STATIC=1, for build or for install, it chooses the static one.
 FROM_SOURCE     = deploy/packages/from-source
-# This script knows the versions of Go with which a client could crash mqedge.
-CHECK_GO        = deploy/packages/check-go
 
 DOCKER_BUILD = docker build --build-arg VERSION=$(or $(VERSION),$(shell test -e .git && git describe --tags --always --dirty))
 # The base of the image with libcrypto. It has glibc, libcrypto and no shell.
@@ -59,7 +57,6 @@ build: ## what install installs: the static ./mqedge, and on Linux with glibc al
 	$(BUILD_STATIC)
 	if $(FROM_SOURCE) wants-libcrypto; then $(BUILD_LIBCRYPTO); fi
 	@$(FROM_SOURCE) finish
-	@$(CHECK_GO) build "$$(go env GOVERSION)"
 
 mqedge: ## only ./mqedge, which spares the demo and the tests a second compilation
 	$(BUILD_STATIC)
@@ -173,7 +170,6 @@ release-base: ## downloads LIBCRYPTO_BASE into BASE_DIR, for release
 	skopeo copy --all docker://$(LIBCRYPTO_BASE) oci:$(or $(BASE_DIR),$(error set BASE_DIR to a new directory))
 
 release: ## all files of the release VERSION, in dist; with BASE_DIR also the image with libcrypto
-	@$(CHECK_GO) release "$$(go env GOVERSION)" "$(VERSION)" "$(BASE_DIR)"
 	rm -rf dist
 	cd deploy/release && SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) go run . -version "$(VERSION)" -base "$(abspath $(BASE_DIR))"
 
@@ -182,7 +178,7 @@ check-release: ## the quick tests of install and release, for this host's platfo
 
 test-release: ## the workflows, and every way to install dist; needs root and Docker, see CONTRIBUTING.md
 	$(ACTIONLINT)
-	shellcheck deploy/packages/*install deploy/packages/*remove $(FROM_SOURCE) $(CHECK_GO)
+	shellcheck deploy/packages/*install deploy/packages/*remove $(FROM_SOURCE)
 	cd deploy/release && go test -count=1 -timeout 30m -tags dist -v .
 
 site check-site: export PYTHONDONTWRITEBYTECODE = 1

@@ -1,11 +1,10 @@
 module github.com/mqedge/mqedge
 
-// The patch release matters: Go 1.26.6 would end HTTP/2 connections at handshake_timeout (https://go.dev/issue/80876).
-go 1.26.8
+// The patch release matters: before Go 1.27.2, one HTTP/2 client can crash the process (GO-2026-6617).
+go 1.27.3
 
-// An older go command downloads this version, unless GOTOOLCHAIN is local. Go 1.26.8 still builds mqedge, but with a fault that
-// internal/goversion describes.
-toolchain go1.27.3
+// An older go command downloads this version, unless GOTOOLCHAIN is local.
+toolchain go1.27.5
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0

@@ -27,7 +27,7 @@
 // # Session tickets
 //
 // Resuming a session skips the verification of certificates, so a ticket must not outlive the rules under which it was issued. crypto/tls
-// (Go 1.26) covers part of that. It does a full handshake instead of resuming in these cases:
+// (Go 1.27) covers part of that. It does a full handshake instead of resuming in these cases:
 //
 //   - A client certificate is required, and the ticket has no certificate.
 //   - No client certificate is wanted, and the ticket has a certificate.

@@ -25,7 +25,7 @@ import (
 func startApplication(t testing.TB, name string) (addr string) {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// The first read sends 100 Continue, if the client expects it. From Go 1.27 on, a handler that writes before that gets no body.
+		// The first read sends 100 Continue, if the client expects it. A handler that writes before that gets no body.
 		body := bufio.NewReader(r.Body)
 		body.Peek(1)
 		io.WriteString(w, name+" ")

@@ -45,7 +45,6 @@ func (e *Edge) apply(components *component.Set, c *configs.Config, problems conf
 	for _, p := range problems {
 		e.log.Warn("configuration: " + p.String())
 	}
-	e.warnOfHTTP2Crash(c)
 	return nil
 }
 

@@ -19,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: stable # Before 1.27, a target can fail with "context deadline exceeded" when its time ends (golang/go#75804).
+          go-version: stable
       # About 120 targets take two and a half hours. The step has its own limit, so that the inputs are also kept if it is reached.
       - run: make fuzz FUZZ_TIME=1m
         timeout-minutes: 300

@@ -77,7 +77,7 @@ func run(file string, isDefault bool) error {
 	cores := runtime.GOMAXPROCS(0)
 	inContainer := upgrade.CheckContainer(predecessor) != nil // The error says that a container would end with this process.
 	options := edge.Options{
-		Version: version(), GoVersion: runtime.Version(), Program: program, Loops: eventLoops(cores), PaceGC: os.Getenv("GOGC") == "",
+		Version: version(), Program: program, Loops: eventLoops(cores), PaceGC: os.Getenv("GOGC") == "",
 		RecoverPanics: true, WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
 		ConfigFile: file, InContainer: inContainer, Launched: time.Now(),
 		Predecessor: predecessor, Sockets: sockets, Holder: portOwner, Upgrade: upgrades.send,

@@ -1,8 +1,8 @@
 module github.com/mqedge/mqedge/deploy/release
 
-go 1.26.8
+go 1.27.3
 
-toolchain go1.27.3
+toolchain go1.27.5
 
 require (
 	github.com/CycloneDX/cyclonedx-go v0.12.0

@@ -10,7 +10,7 @@ const sudoInstall = `PATH="$PWD/sudo" make install PREFIX="$PWD/prefix"`
 
 // tinyProgram stands in for mqedge, so that a build takes a moment. It answers every command with its variant and version.
 var tinyProgram = tree{
-	"go.mod": []byte("module example.com/tiny\n\ngo 1.26\n"),
+	"go.mod": []byte("module example.com/tiny\n\ngo 1.27\n"),
 	"cmd/mqedge/main.go": []byte(`package main
 		import ("os"; "example.com/tiny/part")
 		var release string

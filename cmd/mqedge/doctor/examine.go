@@ -42,7 +42,6 @@ func checks() []check {
 		{"memory", configured, memory},
 		{"processors", nil, processors},
 		{"libcrypto", lacksLibcrypto, libcrypto},
-		{"Go version", exposesHTTP2Crash, http2Crash},
 		{"files", configured, checkFiles},
 		{"permissions", checksPermissions, permissions},
 		{"automatic certificates", usesACME, acmeCertificates},

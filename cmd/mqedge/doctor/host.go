@@ -33,7 +33,6 @@ type Host struct {
 	Resolved   map[string][]netip.Addr // The addresses of endpoints, by host name.
 	Engine     *Engine                 // It is nil if Docker was not queried, or if the query of the default Engine has failed.
 	RSA        rsasign.Status          // The signer that this program uses.
-	GoVersion  string                  // The version of Go that has built this program.
 	Now        time.Time
 
 	Runner         Runner   // The service or process that runs this configuration.

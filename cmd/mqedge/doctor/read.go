@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,7 +46,7 @@ const resolveTimeout = 5 * time.Second
 // the host's addresses or the test binds.
 func Read(ctx context.Context, o Options) *Host {
 	root := cmp.Or(o.Root, "/")
-	h := &Host{Sysctls: make(map[string]string), RSA: rsasign.InUse(), GoVersion: runtime.Version(), Now: time.Now()}
+	h := &Host{Sysctls: make(map[string]string), RSA: rsasign.InUse(), Now: time.Now()}
 	for _, key := range sysctls {
 		if text, err := os.ReadFile(filepath.Join(root, "proc/sys", strings.ReplaceAll(key, ".", "/"))); err == nil {
 			h.Sysctls[key] = strings.TrimSpace(string(text))
