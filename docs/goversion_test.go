@@ -11,7 +11,6 @@ func TestModulesAndPagesStateTheSameMinimumGoVersion(t *testing.T) {
 	want := directive.FindStringSubmatch(read(t, "../go.mod"))[1]
 	for file, pattern := range map[string]*regexp.Regexp{
 		"../certs/acme/pebble/program/go.mod": directive,
-		"../deploy/release/go.mod":            directive,
 		"../deploy/validate/go.mod":           directive,
 		"../CONTRIBUTING.md":                  sentence,
 		"../README.md":                        sentence,

@@ -121,7 +121,7 @@ func TestMistakesInQueriesAreFound(t *testing.T) {
 // check returns the mistake in a query, or "".
 func check(known map[string][]string, query string) string {
 	query = strings.NewReplacer("$__rate_interval", "5m", "$__all", ".*").Replace(query)
-	tree, err := parser.ParseExpr(query)
+	tree, err := parser.NewParser(parser.Options{}).ParseExpr(query)
 	if err != nil {
 		return err.Error()
 	}
