@@ -7,12 +7,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/internal/test/testrace"
 	"github.com/mqedge/mqedge/internal/test/testselect"
 )
 
 func TestMain(m *testing.M) {
-	testrace.UseOneProcessor()
 	goleak.VerifyTestMain(testselect.Of(m))
 }
 

@@ -5,11 +5,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/mqedge/mqedge/internal/test/testrace"
 	"github.com/mqedge/mqedge/internal/test/testselect"
 )
 
 func TestMain(m *testing.M) {
-	testrace.UseOneProcessor()
 	goleak.VerifyTestMain(testselect.Of(m, "TestUnderLoad"))
 }

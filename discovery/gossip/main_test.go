@@ -19,14 +19,12 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testlog"
-	"github.com/mqedge/mqedge/internal/test/testrace"
 	"github.com/mqedge/mqedge/internal/test/testselect"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // memberlist's own timers sleep on for up to a few probe intervals after it was shut down.
 func TestMain(m *testing.M) {
-	testrace.UseOneProcessor()
 	code := testselect.Of(m, testselect.WholePackage).Run()
 	if code == 0 {
 		var err error

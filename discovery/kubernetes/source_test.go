@@ -20,11 +20,9 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
 	"github.com/mqedge/mqedge/internal/test/testcert"
-	"github.com/mqedge/mqedge/internal/test/testrace"
 )
 
 func TestMain(m *testing.M) {
-	testrace.UseOneProcessor()
 	goleak.VerifyTestMain(m)
 }
 
