@@ -36,8 +36,7 @@ func failInEveryWay(t *testing.T, p *balancer.Pool, asked *prober, err error, ac
 			leases[client].RefusedTo(balancer.Key(client), err)
 		}
 		p.Corroborate("B", err)
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		if !status(t, p, "B").Up {
 			return passed
 		}
@@ -162,8 +161,7 @@ func TestTheProbeThatRestoresAnEndpointExcusesClosesForAMoment(t *testing.T) {
 		}
 		closeClients()
 		mustBeEjected(t, p, "B", true)
-		time.Sleep(failTimeout)
-		synctest.Wait()
+		synctest.Sleep(failTimeout)
 		closeClients()
 		mustBeEjected(t, p, "B", false)
 		time.Sleep(2 * time.Second)

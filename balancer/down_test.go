@@ -67,8 +67,7 @@ func TestNoEndpointIsDownOnlyBecauseItIsProbedLaterThanAnother(t *testing.T) {
 				asked.answer(addr, nil)
 			}
 			for range 2000 {
-				time.Sleep(10 * time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(10 * time.Millisecond)
 				if down := p.Down(); p.Takes() && len(down) > 0 && !slices.Equal(down, []string{"D"}) {
 					t.Fatalf("with rise %d: %q are down after the recovery of all but D", rise, down)
 				}

@@ -77,14 +77,12 @@ func TestAHealthReportOnlyContainsRecentObservations(t *testing.T) {
 func TestProbesOfACheckAreReported(t *testing.T) {
 	checked(t, balancer.Options{}, 2, func(p *balancer.Pool, asked *prober, _ func()) {
 		asked.answer("A", errProbe)
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if a, b := healthReport(t, p, "A"), healthReport(t, p, "B"); a != "bad" || b != "good" {
 			t.Errorf("A is %q and B %q", a, b)
 		}
 		asked.answer("A", balancer.Draining{Reason: "moving"})
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		if a := healthReport(t, p, "A"); a != "good" {
 			t.Errorf("one that answers that it drains is %q", a)
 		}
@@ -139,8 +137,7 @@ func TestTheCheckRestoresAnEndpointThatOthersReportedAsDown(t *testing.T) {
 		if s := status(t, p, "A"); s.Up || s.Ejected || !strings.Contains(s.Reason, "check failed: connection refused, and on other edges, too") {
 			t.Errorf("%+v", s)
 		}
-		time.Sleep(20 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(20 * time.Second)
 		if s := status(t, p, "A"); !s.Up || s.Reason != "" {
 			t.Errorf("after successful probes: %+v", s)
 		}

@@ -41,8 +41,7 @@ func TestAnEjectedEndpointIsBackWithinFailTimeoutOfItsRecoveryHoweverOftenItFail
 			time.Sleep(34 * time.Second)
 			mustBeEjected(t, p, "B", true)
 			asked.answer("B", nil)
-			time.Sleep(failTimeout)
-			synctest.Wait()
+			synctest.Sleep(failTimeout)
 			mustBeEjected(t, p, "B", false)
 		}
 	})
@@ -215,8 +214,7 @@ func TestAnEndpointThatRefusedClientsIsOnProbationWhenItsProbeSucceeds(t *testin
 		}
 		for i := range 5 {
 			mustBeEjected(t, p, "B", true)
-			time.Sleep(failTimeout)
-			synctest.Wait()
+			synctest.Sleep(failTimeout)
 			mustBeEjected(t, p, "B", false)
 			refuse(t, p, "B", string(rune('a'+i)))
 		}
@@ -231,8 +229,7 @@ func TestTheFirstToReturnAfterAnOutageIsSoonJoinedByTheOthers(t *testing.T) {
 		ejectAll(t, p)
 		l := pick(t, p)
 		l.Established(time.Millisecond)
-		time.Sleep(1100 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(1100 * time.Millisecond)
 		if n := ejected(p); n != 0 {
 			t.Errorf("%d are still out", n)
 		}

@@ -95,8 +95,7 @@ func TestBrokenClientFilesAreNamedAndKeepTheOld(t *testing.T) {
 		dial := must.Value(OpenClient("emqx", ClientOptions{CertFile: device.CertFile, KeyFile: device.KeyFile}, textLog(&log)))(t)
 		defer start(t, dial)()
 		m.put("device.key", []byte("garbage"))
-		<-time.After(5 * time.Minute)
-		synctest.Wait()
+		synctest.Sleep(5 * time.Minute)
 		status := dial.Status()
 		if !strings.Contains(status.Error, m.file("device.key")) || len(status.Certificates) != 1 || status.CAs != 0 {
 			t.Errorf("%+v", status)

@@ -99,8 +99,7 @@ func TestATornStateKeepsTheOldCertificateUntilTheKeyFollows(t *testing.T) {
 		defer start(t, store)()
 
 		files.put("tls.pem", after.CertPEM)
-		<-time.After(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		status := store.Status()
 		if status.Certificates[0].Serial != serialOf(t, before) || !strings.Contains(status.Error, files.file("tls.key")) ||
 			!strings.Contains(status.Error, "is not the key of") || !status.LoadedAt.Equal(loadedAt) {
@@ -114,8 +113,7 @@ func TestATornStateKeepsTheOldCertificateUntilTheKeyFollows(t *testing.T) {
 		}
 
 		files.put("tls.key", after.KeyPEM)
-		<-time.After(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		status = store.Status()
 		if status.Certificates[0].Serial != serialOf(t, after) || status.Error != "" || !status.ErrorSince.IsZero() || status.LoadedAt.Equal(loadedAt) {
 			t.Errorf("whole: %+v", status)
@@ -152,8 +150,7 @@ func TestBrokenFilesOfAnyKindKeepTheOldAndHealWithoutARestart(t *testing.T) {
 			} else {
 				m.put(test.name, test.broken)
 			}
-			<-time.After(3 * time.Minute) // tried again meanwhile, and not logged again
-			synctest.Wait()
+			synctest.Sleep(3 * time.Minute) // tried again meanwhile, and not logged again
 			if store.Status().LoadedAt != loaded || !strings.Contains(store.Status().Error, m.file(test.name)) {
 				t.Errorf("%s: %s", test.name, store.Status().Error)
 			}
@@ -161,8 +158,7 @@ func TestBrokenFilesOfAnyKindKeepTheOldAndHealWithoutARestart(t *testing.T) {
 				t.Errorf("%s: log: %s", test.name, log.String())
 			}
 			m.put(test.name, good)
-			<-time.After(2 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(2 * time.Second)
 			if store.Status().LoadedAt == loaded || store.Status().Error != "" {
 				t.Errorf("%s: not healed: %s", test.name, store.Status().Error)
 			}
@@ -181,15 +177,13 @@ func TestAFileThatIsWrittenWithPausesIsInUseOnceItIsCompleteAndNoErrorIsReported
 		list := crlOf(t, m.authority, m.device)
 		for _, part := range []int{0, 100, 300} {
 			m.put("crl.pem", list[:part])
-			<-time.After(watch.RetryInterval)
-			synctest.Wait()
+			synctest.Sleep(watch.RetryInterval)
 			if store.Status().LoadedAt != loaded || store.Status().Error != "" {
 				t.Fatalf("after %d bytes: %s", part, store.Status().Error)
 			}
 		}
 		m.put("crl.pem", list)
-		<-time.After(2 * watch.PollInterval)
-		synctest.Wait()
+		synctest.Sleep(2 * watch.PollInterval)
 		if store.Status().CRLs[0].Entries != 1 || count(&log, "ERROR") != 0 {
 			t.Errorf("%+v\nlog: %s", store.Status(), log.String())
 		}

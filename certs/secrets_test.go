@@ -184,15 +184,13 @@ func TestABrokenTicketKeysFileKeepsTheKeysAndIsReported(t *testing.T) {
 		began := inUse.generation
 		for _, broken := range []string{secretLine(1) + "broken\n", ""} {
 			files.put("keys", []byte(broken))
-			<-time.After(watch.RetryInterval + 2*time.Second)
-			synctest.Wait()
+			synctest.Sleep(watch.RetryInterval + 2*time.Second)
 			if status := store.Status(); store.current.Load() != inUse || !strings.Contains(status.Error, files.file("keys")) {
 				t.Errorf("%q: %+v", broken, status)
 			}
 		}
 		os.Remove(files.file("keys"))
-		<-time.After(2 * time.Minute) // tried again meanwhile, and into the next period
-		synctest.Wait()
+		synctest.Sleep(2 * time.Minute) // tried again meanwhile, and into the next period
 		if _, want := (secrets{}).at(time.Now()); store.current.Load() != inUse || inUse.generation != want || want == began {
 			t.Error("without the file the keys do not follow the clock any more")
 		}
@@ -200,8 +198,7 @@ func TestABrokenTicketKeysFileKeepsTheKeysAndIsReported(t *testing.T) {
 			t.Error("a file that was taken away came back by itself")
 		}
 		files.put("keys", []byte(secretLine(2)))
-		<-time.After(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		read := store.current.Load().tickets.(secrets)
 		if store.Status().Error != "" || !bytes.Equal(read[0], bytes.Repeat([]byte{2}, secretSize)) {
 			t.Errorf("not healed: %s", store.Status().Error)

@@ -205,8 +205,7 @@ func TestRunRotatesTheKeysOfEveryStoreWithTheSameTickets(t *testing.T) {
 		one, other := open(t, o, tickets), open(t, o, tickets)
 		defer start(t, one)()
 		defer start(t, other)()
-		<-time.After(2*time.Minute + time.Second)
-		synctest.Wait()
+		synctest.Sleep(2*time.Minute + time.Second)
 		if a, b := one.current.Load().generation, other.current.Load().generation; a != 3 || b != 3 {
 			t.Errorf("generations %d and %d, want 3", a, b)
 		}

@@ -170,8 +170,7 @@ func TestOnProviderLoadedIsRepeatedUntilAProviderAnswers(t *testing.T) {
 		if s := r.status(p.addr); s.Loaded {
 			t.Error("loaded at once")
 		}
-		time.Sleep(8 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(8 * time.Second)
 		if s := r.status(p.addr); !s.Loaded || len(p.got(hook.ProviderLoaded)) != 4 {
 			t.Errorf("%+v, %d attempts", s, len(p.got(hook.ProviderLoaded)))
 		}

@@ -162,8 +162,7 @@ func (w *world) announcers() map[string][]netip.Addr {
 // pass lets some seconds go by. In each, devices log in, and a member's records reach each other member with a chance of a half.
 func (w *world) pass(seconds int) {
 	for range seconds {
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		for _, edge := range w.edges {
 			for range w.slots {
 				w.logIn(edge)

@@ -243,8 +243,7 @@ func TestMemoryIsCheckedSoonWhenMuchWasCharged(t *testing.T) {
 		synctest.Wait()
 		m.use(500, 0)
 		m.budget.Force(budget.Call, budget.Amount{Memory: 400 * setupCost})
-		time.Sleep(minCheckInterval)
-		synctest.Wait()
+		synctest.Sleep(minCheckInterval)
 		if n := m.capacity(); n != 400 {
 			t.Errorf("%d are allowed", n)
 		}

@@ -72,8 +72,7 @@ func (r *rig) write(text string) { must.Succeed(r.t, os.WriteFile(r.file, []byte
 // expectAfter waits, and checks which names match and that the log has got one line for each of the texts since the last call.
 func (r *rig) expectAfter(d time.Duration, names string, logged ...string) {
 	r.t.Helper()
-	<-time.After(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	for _, name := range []string{"a", "b", "c"} {
 		if got := r.Match(name); got != strings.Contains(names, name) {
 			r.t.Errorf("%s matches: %v", name, got)

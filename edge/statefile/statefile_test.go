@@ -155,8 +155,7 @@ func TestAFailedWriteIsReportedOnceAndRetried(t *testing.T) {
 		if err := p.Save(); err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "set state_file") {
 			t.Errorf("Save returned %v", err)
 		}
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		must.Succeed(t, os.Mkdir(filepath.Dir(path), 0o700))
 		time.Sleep(writeInterval)
 		wantSaved(t, path, "a")

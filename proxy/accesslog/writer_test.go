@@ -84,8 +84,7 @@ func TestAFullDiskLosesWholeLinesOnlyAndWritingResumesByItself(t *testing.T) {
 			l.Log(&Record{Status: 200})
 			logged++
 		}
-		<-time.After(15 * time.Second) // the report is due
-		synctest.Wait()
+		synctest.Sleep(15 * time.Second) // the report is due
 		if l.Lost() == 0 || strings.Count(reports.String(), "\n") != 1 ||
 			!strings.Contains(reports.String(), "no space left on device") || !strings.Contains(reports.String(), fmt.Sprint("lost_total=", l.Lost())) {
 			t.Errorf("lost %d, reports %q", l.Lost(), reports.String())
@@ -174,8 +173,7 @@ func TestLinesThatComeInARowAreWrittenTogether(t *testing.T) {
 // trickle logs lines at ten a second.
 func trickle(l *Log, lines int) {
 	for range lines {
-		<-time.After(100 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(100 * time.Millisecond)
 		l.Log(&Record{Status: 200})
 		synctest.Wait()
 	}
@@ -215,8 +213,7 @@ func TestSteadyLinesAreWrittenAtFullSeconds(t *testing.T) {
 			at     time.Duration
 			writes int
 		}{{-time.Millisecond, 0}, {0, 1}} {
-			<-time.After(time.Until(fullSecond.Add(step.at)))
-			synctest.Wait()
+			synctest.Sleep(time.Until(fullSecond.Add(step.at)))
 			if n := d.count() - before; n != step.writes {
 				t.Errorf("writes until %v from the full second = %d, want %d", step.at, n, step.writes)
 			}

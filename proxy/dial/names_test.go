@@ -113,8 +113,7 @@ func TestAnUnknownNameIsAnErrorAndConcurrentLookupsShareAQuery(t *testing.T) {
 			})
 		}
 		all.Wait()
-		time.Sleep(queryTimeout)
-		synctest.Wait()
+		synctest.Sleep(queryTimeout)
 		if d.asked != 1 {
 			t.Errorf("it was asked %d times", d.asked)
 		}
