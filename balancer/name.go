@@ -60,10 +60,7 @@ func LogName(name string) slog.Value {
 
 // IsOnHost reports whether the host part of addr is host, which may be a name or an IP address in any notation.
 func IsOnHost(addr, host string) bool {
-	addrHost := addr
-	if i := strings.LastIndexByte(addr, ':'); i >= 0 {
-		addrHost = addr[:i]
-	}
+	addrHost, _, _ := strings.CutLast(addr, ":")
 	addrHost = strings.Trim(addrHost, "[]")
 	host = strings.Trim(host, "[]")
 	if addrHost == "" {

@@ -32,9 +32,8 @@ func splitAddress(text string) (hostPort, error) {
 	}
 	if addr, err := netip.ParseAddr(text); err == nil {
 		if addr.Is6() {
-			if last := strings.LastIndexByte(text, ':'); wholeNumber.MatchString(text[last+1:]) && checkHost(text[:last]) == nil {
-				return hostPort{}, fmt.Errorf("%s needs brackets around the IPv6 address: write [%s]:%s",
-					quote(text), text[:last], text[last+1:])
+			if host, port, _ := strings.CutLast(text, ":"); wholeNumber.MatchString(port) && checkHost(host) == nil {
+				return hostPort{}, fmt.Errorf("%s needs brackets around the IPv6 address: write [%s]:%s", quote(text), host, port)
 			}
 			return hostPort{}, fmt.Errorf("%s has no port: write [%s]:PORT", quote(text), text)
 		}
@@ -43,11 +42,10 @@ func splitAddress(text string) (hostPort, error) {
 	if wholeNumber.MatchString(text) {
 		return hostPort{}, fmt.Errorf("%s has no host: write 0.0.0.0:%s, or 127.0.0.1:%s for this machine only", quote(text), text, text)
 	}
-	colon := strings.LastIndexByte(text, ':')
-	if colon < 0 {
+	host, portText, found := strings.CutLast(text, ":")
+	if !found {
 		return hostPort{}, fmt.Errorf("%s has no port: write %s:PORT", quote(text), text)
 	}
-	host, portText := text[:colon], text[colon+1:]
 	port, err := strconv.Atoi(portText)
 	if err != nil || portText != strconv.Itoa(port) {
 		return hostPort{}, fmt.Errorf("%s is not a port: write a number from 1 to 65535", quote(portText))

@@ -86,9 +86,7 @@ func (g grpcRoute) prefix() string {
 func (g grpcRoute) headerPath(name string) string {
 	at := g.at
 	if _, setByRoute := g.route.RequestHeaders[name]; !setByRoute {
-		if i := strings.LastIndex(at, ".routes["); i >= 0 {
-			at = at[:i]
-		}
+		at, _, _ = strings.CutLast(at, ".routes[")
 	}
 	return namePath(at+".request_headers", name)
 }

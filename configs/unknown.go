@@ -41,9 +41,9 @@ func (d *decoder) reportUnknownKey(e entry, siblings []field, section path) {
 func sectionsOf(key string, keys []string) []string {
 	var places []string
 	for _, p := range keys {
-		section, last := "", p
-		if dot := strings.LastIndexByte(p, '.'); dot >= 0 {
-			section, last = p[:dot], p[dot+1:]
+		section, last, isNested := strings.CutLast(p, ".")
+		if !isNested {
+			section, last = "", p
 		}
 		if last != key {
 			continue

@@ -177,12 +177,12 @@ func (e *edge) metrics() map[string]float64 {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		cut := strings.LastIndexByte(line, ' ')
-		value, err := strconv.ParseFloat(line[cut+1:], 64)
+		name, number, _ := strings.CutLast(line, " ")
+		value, err := strconv.ParseFloat(number, 64)
 		if err != nil {
 			e.t.Fatalf("metrics: %q: %v", line, err)
 		}
-		series[line[:cut]] = value
+		series[name] = value
 	}
 	return series
 }

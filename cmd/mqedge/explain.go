@@ -100,12 +100,12 @@ func keyTable(keys []configs.Key, width int) string {
 // completions returns the paths one level below what is typed.
 func completions(typed string) []string {
 	section, prefix := configs.Keys(), ""
-	if dot := strings.LastIndexByte(typed, '.'); dot >= 0 {
-		at, err := section.Find(typed[:dot])
+	if parent, _, found := strings.CutLast(typed, "."); found {
+		at, err := section.Find(parent)
 		if err != nil {
 			return nil
 		}
-		section, prefix = at, typed[:dot+1]
+		section, prefix = at, parent+"."
 	}
 	var list []string
 	nameComesNext := section.Named() && strings.Count(prefix, ".") == strings.Count(section.Path, ".")+1

@@ -103,8 +103,8 @@ func emptyResultError(err error) error {
 		return errors.New("the DNS query timed out")
 	}
 	text := dnsError.Err
-	if i := strings.LastIndex(text, ": "); i >= 0 {
-		text = text[i+2:]
+	if _, cause, found := strings.CutLast(text, ": "); found {
+		text = cause
 	}
 	return errors.New(text)
 }

@@ -308,11 +308,7 @@ func (c *catalog) removeDeadMembers() {
 const nameSeparator = "~"
 
 func cutName(name string) (host, boot string, ok bool) {
-	i := strings.LastIndex(name, nameSeparator)
-	if i < 0 {
-		return name, "", false
-	}
-	return name[:i], name[i+1:], true
+	return strings.CutLast(name, nameSeparator)
 }
 
 // startSuffix returns the encoded start time in a member's name. Later starts sort higher.

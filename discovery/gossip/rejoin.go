@@ -227,8 +227,8 @@ func joinError(target netip.AddrPort, err error) error {
 	case strings.Contains(text, "protocol version"):
 		remedy = "the other process is not mqedge, or runs an incompatible version"
 	}
-	if i := strings.LastIndex(text, target.String()+": "); i >= 0 {
-		text = text[i+len(target.String())+2:]
+	if _, cause, found := strings.CutLast(text, target.String()+": "); found {
+		text = cause
 	}
 	return fmt.Errorf("gossip.join %s: %s; %s", target, strings.TrimSpace(text), remedy)
 }

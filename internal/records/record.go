@@ -54,10 +54,8 @@ func (r Record) Written() time.Time { return timeOf(r.Stamp) }
 
 // Host returns the owner's host name. A member's name has the form HOST~STARTTIME.
 func (r Record) Host() string {
-	if i := strings.LastIndexByte(r.Owner, '~'); i >= 0 {
-		return r.Owner[:i]
-	}
-	return r.Owner
+	host, _, _ := strings.CutLast(r.Owner, "~")
+	return host
 }
 
 // merged returns the later of two versions of a record, with the later Remembered. If both are the same version, the later Until wins.

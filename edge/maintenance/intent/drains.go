@@ -23,11 +23,11 @@ type Place struct {
 func (p Place) Key() string { return p.Upstream + " " + p.Address }
 
 func parsePlace(key string) (Place, bool) {
-	i := strings.LastIndexByte(key, ' ') // An address contains no space.
-	if i <= 0 || i == len(key)-1 {
+	upstream, address, _ := strings.CutLast(key, " ") // An address contains no space.
+	if upstream == "" || address == "" {
 		return Place{}, false
 	}
-	return Place{key[:i], key[i+1:]}, true
+	return Place{upstream, address}, true
 }
 
 // drainValue is the value of a [KindDrain] record, whose key is a [Place], and of a [KindHostDrain] record, which despite its name drains

@@ -27,10 +27,10 @@ type Stream struct {
 
 // Add adds the name and the port of a destination, which is a name with or without a port.
 func (s *Stream) Add(destination string) {
-	if i := strings.LastIndexByte(destination, ':'); i >= 0 {
-		digits, _, _ := strings.Cut(destination[i+1:], "$") // A variable for the path may follow.
+	if host, rest, found := strings.CutLast(destination, ":"); found {
+		digits, _, _ := strings.Cut(rest, "$") // A variable for the path may follow.
 		if port, ok := Number(digits); ok {
-			destination = destination[:i]
+			destination = host
 			if !slices.Contains(s.Behind, port) {
 				s.Behind = append(s.Behind, port)
 			}

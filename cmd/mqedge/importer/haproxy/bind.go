@@ -88,11 +88,11 @@ func bindAddresses(text string) (addresses []string, why string) {
 	}
 	isIPv6 := strings.HasPrefix(text, "ipv6@") || strings.HasPrefix(text, "tcp6@")
 	text = strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(text, "ipv4@"), "ipv6@"), "tcp4@"), "tcp6@")
-	colon := strings.LastIndexByte(text, ':')
-	if colon < 0 {
+	host, ports, found := strings.CutLast(text, ":")
+	if !found {
 		return nil, "left out, because it is not an address with a port"
 	}
-	host, ports := strings.Trim(text[:colon], "[]"), text[colon+1:]
+	host = strings.Trim(host, "[]")
 	ip, err := netip.ParseAddr(host)
 	switch {
 	case host == "" || host == "*":

@@ -54,7 +54,7 @@ func (im *importer) backendEvidence(b *section) convert.Stream {
 	for _, s := range b.ownLines("server") {
 		if address, ok := serverAddress(s.arg(2), noDefaultPort); ok {
 			addresses = append(addresses, address)
-			if host := address[:strings.LastIndexByte(address, ':')]; strings.Trim(host, "0123456789.") != "" {
+			if host, _, _ := strings.CutLast(address, ":"); strings.Trim(host, "0123456789.") != "" {
 				st.Names = append(st.Names, host)
 			}
 		}

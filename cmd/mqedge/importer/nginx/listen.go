@@ -128,9 +128,9 @@ func listenBinds(d *directive) []string {
 
 // binds returns the addresses of a listen directive in mqedge's form, or nil.
 func binds(text string) []string {
-	host, ports := "0.0.0.0", text
-	if colon := strings.LastIndexByte(text, ':'); colon >= 0 {
-		host, ports = text[:colon], text[colon+1:]
+	host, ports, hasHost := strings.CutLast(text, ":")
+	if !hasHost {
+		host, ports = "0.0.0.0", text
 	}
 	if inner, ok := strings.CutPrefix(host, "["); ok {
 		host, ok = strings.CutSuffix(inner, "]")

@@ -22,7 +22,8 @@ func (im *importer) protocolOf(s *directive, to []destination, l *configs.Listen
 		}
 	}
 	for _, a := range addresses {
-		names = append(names, a[:strings.LastIndexByte(a, ':')])
+		host, _, _ := strings.CutLast(a, ":")
+		names = append(names, host)
 	}
 	requiresMQTT := im.flagOn(s, "mqtt", false) // These two directives of NGINX Plus are off by default.
 	peeksAtMQTT := im.flagOn(s, "mqtt_preread", false)
