@@ -37,9 +37,9 @@ func samples(t testing.TB) map[string][]byte {
 
 func TestEveryPrefixOfAFileIsReadWholeOrRefused(t *testing.T) {
 	for name, text := range samples(t) {
-		second := bytes.LastIndex(text, []byte(pemBegin))
+		firstBlock, _, _ := bytes.CutLast(text, []byte(pemBegin))
 		for _, end := range []string{"\n", "\r\n"} {
-			first := bytes.ReplaceAll(text[:second], []byte("\n"), []byte(end))
+			first := bytes.ReplaceAll(firstBlock, []byte("\n"), []byte(end))
 			whole := bytes.ReplaceAll(text, []byte("\n"), []byte(end))
 			for i := range whole {
 				want := -1
