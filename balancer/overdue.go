@@ -70,8 +70,8 @@ func (s *Search) HasPromptAlternative(l *Lease) bool {
 	}
 	p := l.endpoint.pool
 	q := query{
-		PickInfo: PickInfo{Avoid: s.picked, Unfit: s.Unfit},
-		pool:     p, snapshot: p.current.Load().effective(), ignoreSlowStart: true, ignoreBackoff: true,
+		Avoid: s.picked, Unfit: s.Unfit,
+		pool: p, snapshot: p.current.Load().effective(), ignoreSlowStart: true, ignoreBackoff: true,
 	}
 	isUntried := func(c candidate) bool {
 		return c.endpoint != l.endpoint && q.available(c.endpoint, c.endpoint.active.Load())

@@ -126,7 +126,7 @@ func (l *Lease) Misplaced(key Key) bool {
 	if !s.ranksEndpointsFor(key) || len(s.tiers) == 0 {
 		return true
 	}
-	q := query{PickInfo: PickInfo{Key: key}, pool: p, snapshot: s, clientEndpoint: l.endpoint}
+	q := query{Key: key, pool: p, snapshot: s, clientEndpoint: l.endpoint}
 	for _, t := range s.tiers[:s.unimpairedTiers] { // The primary endpoints, and then the backups.
 		r, ok := t.picker.(ranking)
 		if !ok {

@@ -82,7 +82,7 @@ func (f ListFormat[T]) Parse(file string, data []byte) *listfile.Content[T] {
 
 // read goes through the text twice, and holds only a line at a time. The first pass finds out how much memory the second needs.
 func (f ListFormat[T]) read(file string, text io.ReaderAt, v filecache.Version, reserve func(int64) error) (*listfile.Content[T], error) {
-	c := &listfile.Content[T]{Shape: listfile.Shape{Version: v}}
+	c := &listfile.Content[T]{Version: v}
 	capacity, cost := 0, min(v.Size, maxListText)
 	for _, line := range newListLines(file, text, v.Size).all() {
 		// A comment shows that a list without values was emptied on purpose. In address lists, ";" begins a comment too. "//" does not count,

@@ -60,7 +60,7 @@ func (s *nameServer) serve() {
 		if m.Unpack(packet[:n]) != nil || len(m.Questions) != 1 {
 			continue
 		}
-		answer := dnsmessage.Message{Header: dnsmessage.Header{ID: m.ID, Response: true, RecursionAvailable: true}, Questions: m.Questions}
+		answer := dnsmessage.Message{ID: m.ID, Response: true, RecursionAvailable: true, Questions: m.Questions}
 		q := m.Questions[0]
 		s.mu.Lock()
 		for _, a := range s.addresses {

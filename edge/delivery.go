@@ -44,8 +44,8 @@ func (p *planner) useDeliveryOf(name string, uncheckedPools []*balancer.Pool) (*
 	up, d := p.g.upstreams[name], p.g.config.Upstreams[name].Health.Delivery
 	o := delivery.Options{Upstream: name, ClientID: p.probeName + "-delivery", Changed: p.maintenance.Wake, Log: p.log}
 	config := delivery.Config{
-		Account: delivery.Account{Username: d.Username, Password: d.Password, Topic: d.Topic, WebSocket: p.g.served.With(name, string(proxy.MQTTOverWebSocket))},
-		Dialer:  up.dialer, Policy: delivery.Policy(d.OnSplit), Known: up.inventory.Known, Pool: up.pool,
+		Username: d.Username, Password: d.Password, Topic: d.Topic, WebSocket: p.g.served.With(name, string(proxy.MQTTOverWebSocket)),
+		Dialer: up.dialer, Policy: delivery.Policy(d.OnSplit), Known: up.inventory.Known, Pool: up.pool,
 		Followers: uncheckedPools, // They withhold the same nodes.
 	}
 	return component.Use(p.plan, component.Spec[*delivery.Check]{

@@ -147,7 +147,7 @@ func (p *planner) announcements(c *configs.Gossip, node *gossip.Node) (announce.
 
 func announcedEndpoint(c configs.Announcement) announce.Endpoint {
 	ep := announce.Endpoint{
-		Announcement: gossip.Announcement{Service: c.Service, Addr: c.Address, Weight: uint32(c.Weight), Tags: c.Tags},
+		Service: c.Service, Addr: c.Address, Weight: uint32(c.Weight), Tags: c.Tags,
 		Check: announce.Check{
 			Type: c.Check.Type, Path: c.Check.Path, Username: c.Check.Username, Password: c.Check.Password, Authorization: c.Check.Authorization,
 			Interval: c.Check.Interval, Timeout: c.Check.Timeout, Rise: c.Check.Rise, Fall: c.Check.Fall,

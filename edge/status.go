@@ -138,7 +138,7 @@ func (s *status) Certificates() []admin.Certificate {
 		if st.Error != "" && len(st.Certificates) == 0 {
 			// An upstream may have CAs but no certificate, so the error needs an entry of its own.
 			broken = append(broken, admin.Certificate{
-				CertificateStatus: certs.CertificateStatus{CertFile: "CAs of " + owner, Names: []string{}}, Listeners: []string{owner}, Error: st.Error,
+				CertFile: "CAs of " + owner, Names: []string{}, Listeners: []string{owner}, Error: st.Error,
 			})
 		}
 		for _, c := range st.Certificates {
@@ -172,7 +172,7 @@ func (s *status) describeACME(all []admin.Certificate) []admin.Certificate {
 		if i < 0 {
 			i = len(all)
 			all = append(all, admin.Certificate{
-				CertificateStatus: certs.CertificateStatus{CertFile: order.File, Names: order.Names}, Listeners: s.current.Load().listenersWith(order.File),
+				CertFile: order.File, Names: order.Names, Listeners: s.current.Load().listenersWith(order.File),
 				Error: "there is no certificate yet: " + cmp.Or(order.Error, "the CA has not issued it"),
 			})
 		} else if order.Error != "" {
@@ -255,7 +255,7 @@ func (s *status) Reconnects(clientID string) reconnect.Report {
 func (s *status) Reconnecting() int { return s.reconnects.Active(time.Now()) }
 
 func (s *status) DeviceHistory(clientID string) device.Report {
-	refusals := s.Refused(refused.Filter{Filter: group.Filter{ClientID: clientID}})
+	refusals := s.Refused(refused.Filter{ClientID: clientID})
 	history := s.devices.Report(clientID, refusals, s.started)
 	s.Reconnects(clientID).Diagnose(&history)
 	return history

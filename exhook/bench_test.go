@@ -127,9 +127,10 @@ func benchmarkCall(b *testing.B, policy balancer.Policy, topic string) {
 	pool := balancer.New("bench", balancer.Options{Policy: policy, MaxFails: 3})
 	pool.Update([]balancer.Endpoint{{Addr: "a:1"}, {Addr: "b:1"}, {Addr: "c:1"}})
 	loop := &benchLoop{providers: make(chan *grpcrelay.Provider, 3)}
-	u := exhook.New(exhook.Options{Name: "bench", Pool: pool, Settings: exhook.Settings{
+	u := exhook.New(exhook.Options{
+		Name: "bench", Pool: pool,
 		Hooks: &exhook.Hooks{}, Dial: func(context.Context, string) (net.Conn, error) { return nil, nil },
-	}}, loop)
+	}, loop)
 	direct := &straight{}
 	o := u.Relay()
 	if policy == "" {

@@ -320,7 +320,7 @@ func (d *dispatcher) EndTurn() {
 		d.sendWaiting(untilProvidersFull)
 	}
 	for i, c := range d.endedCalls {
-		*c = call{requirements: requirements{tried: c.tried[:0]}}
+		*c = call{tried: c.tried[:0]}
 		if len(d.freeCalls) < maxFreeCalls {
 			d.freeCalls = append(d.freeCalls, c)
 		}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -37,7 +36,7 @@ func TestEveryRefusingConnackIsReportedAlikeEverywhere(t *testing.T) {
 					if s := r.Stats(); s.Declined[strings.ToLower(name)] != 1 || !strings.HasSuffix(s.LastRefusal, name) {
 						t.Errorf("the counters do not name %q: %+v", name, s)
 					}
-					all := r.Refused(refused.Filter{Filter: group.Filter{Endpoint: "127.0.0.1"}, Reason: "upstream_declined"})
+					all := r.Refused(refused.Filter{Endpoint: "127.0.0.1", Reason: "upstream_declined"})
 					if len(all) != 1 || all[0].Upstream == "" || all[0].MQTTVersion == "" || !strings.Contains(all[0].Error, name) {
 						t.Errorf("the refused clients are %+v", all)
 					}

@@ -51,9 +51,7 @@ func (c *conn) recordMove(why string) {
 func (c *conn) describeEnd(why string) device.End {
 	now, lease := time.Now(), c.endpoint.lease
 	return device.End{
-		Labels: device.Labels{
-			Listener: c.listener.name, Upstream: lease.Upstream(), Endpoint: lease.Addr(), Node: cmp.Or(lease.Node(), lease.Name()), Reason: why,
-		},
+		Listener: c.listener.name, Upstream: lease.Upstream(), Endpoint: lease.Addr(), Node: cmp.Or(lease.Node(), lease.Name()), Reason: why,
 		Time: now, Lasted: now.Sub(c.acceptedAt()), Address: c.client.realAddr().Addr(), KeepAlive: c.client.keepAlive,
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/test/testwait"
-	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -16,7 +15,7 @@ func TestARefusedClientIsFoundByItsNode(t *testing.T) {
 			r := newRig(t, settings(MQTT))
 			r.pool.Update([]balancer.Endpoint{{Addr: e.addr, Node: "node2"}})
 			sends(connects("dev-7")["5"])(t, r.dial(t))
-			ofNode := refused.Filter{Filter: group.Filter{Endpoint: "node2"}}
+			ofNode := refused.Filter{Endpoint: "node2"}
 			testwait.Until(t, "the client is found", func() bool { return len(r.Refused(ofNode)) == 1 })
 		})
 	}

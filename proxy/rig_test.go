@@ -45,7 +45,7 @@ type rig struct {
 func settings(p Protocol) *Settings {
 	return &Settings{
 		Protocol:         p,
-		Policy:           Policy{Route: Route{Dialer: dial.Dialer{Timeout: time.Minute}, ConnackTimeout: time.Minute}},
+		Route:            Route{Dialer: dial.Dialer{Timeout: time.Minute}, ConnackTimeout: time.Minute},
 		HandshakeTimeout: time.Minute,
 		ProxyTimeout:     time.Minute,
 		ConnectTimeout:   time.Minute,

@@ -43,8 +43,8 @@ func (cs *Clients) Request(d time.Duration) RequestResult {
 		}
 	})
 	return RequestResult{
-		Outcome: Outcome{OK: int(ok.Load()), Failed: failed.byError()},
-		P50:     latency.Quantile(0.5), P99: latency.Quantile(0.99),
+		OK: int(ok.Load()), Failed: failed.byError(),
+		P50: latency.Quantile(0.5), P99: latency.Quantile(0.99),
 	}
 }
 

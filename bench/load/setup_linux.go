@@ -68,7 +68,7 @@ func (s *Setups) Run(ctx context.Context, opts SetupOptions) (SetupResult, error
 		_ = c.Close()
 	})
 	return SetupResult{
-		Outcome: Outcome{OK: int(ok.Load()), Failed: failed.byError()},
+		OK: int(ok.Load()), Failed: failed.byError(),
 		Resumed: int(resumed.Load()), MLKEM: int(mlkem.Load()),
 		P50: latency.Quantile(0.5), P99: latency.Quantile(0.99),
 	}, nil

@@ -16,7 +16,7 @@ import (
 func TestConnectionsAreOpenedAndClosed(t *testing.T) {
 	s := listen(t)
 	var setups load.Setups
-	r, err := setups.Run(t.Context(), load.SetupOptions{Options: load.Options{Addr: s.Addrs()[0], Conns: 50}, Workers: 8})
+	r, err := setups.Run(t.Context(), load.SetupOptions{Addr: s.Addrs()[0], Conns: 50, Workers: 8})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestEachWorkerResumesItsSessionIfRequested(t *testing.T) {
 	s := listen(t)
 	addr, root := terminate(t, s.Addrs()[0])
 	var setups load.Setups
-	opts := load.SetupOptions{Options: load.Options{Addr: addr, CA: root, ServerName: "soak.test", Conns: 40}, Workers: 4}
+	opts := load.SetupOptions{Addr: addr, CA: root, ServerName: "soak.test", Conns: 40, Workers: 4}
 	run := func() load.SetupResult {
 		t.Helper()
 		r, err := setups.Run(t.Context(), opts)

@@ -15,7 +15,7 @@ import (
 func TestASoakReplacesConnectionsWithoutLosingMessages(t *testing.T) {
 	s := listen(t)
 	r, err := load.Soak(t.Context(), load.SoakOptions{
-		Options: load.Options{Addr: s.Addrs()[0], Conns: 20}, For: 3 * time.Second, Churn: 100, Every: 5 * time.Millisecond,
+		Addr: s.Addrs()[0], Conns: 20, For: 3 * time.Second, Churn: 100, Every: 5 * time.Millisecond,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestASoakFindsWrongAndMissingAnswers(t *testing.T) {
 		// The soak connects again after a failure, so the second connection shows that the first has been counted.
 		ctx, cancel := context.WithCancel(t.Context())
 		r, err := load.Soak(ctx, load.SoakOptions{
-			Options: load.Options{Addr: liar(t, c.answer, cancel), Conns: 1}, For: time.Minute, Every: time.Millisecond,
+			Addr: liar(t, c.answer, cancel), Conns: 1, For: time.Minute, Every: time.Millisecond,
 		})
 		if err != nil {
 			t.Fatal(err)

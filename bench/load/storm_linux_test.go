@@ -11,7 +11,7 @@ import (
 )
 
 func stormAt(addr string, conns int) load.StormOptions {
-	return load.StormOptions{Options: load.Options{Addr: addr, ServerName: "soak.test", Conns: conns}, Timeout: time.Minute, GiveUp: time.Minute}
+	return load.StormOptions{Addr: addr, ServerName: "soak.test", Conns: conns, Timeout: time.Minute, GiveUp: time.Minute}
 }
 
 func TestTheClientsOfAStormShakeHandsWithCryptoTLSAndStay(t *testing.T) {

@@ -39,7 +39,7 @@ func TestBulkTransfersWorkOverWebSocket(t *testing.T) {
 
 func TestAWebSocketThatClosesIsNotMalformed(t *testing.T) {
 	s := listen(t)
-	opts := load.SetupOptions{Options: load.Options{Addr: s.Addrs()[0], Conns: 5, WebSocket: true}, Workers: 2}
+	opts := load.SetupOptions{Addr: s.Addrs()[0], Conns: 5, WebSocket: true, Workers: 2}
 	result := must.Value(new(load.Setups).Run(t.Context(), opts))(t)
 	testwait.Until(t, "the sink has no connections", func() bool { return s.Stats().Open == 0 })
 	if seen := s.Stats(); result.OK != 5 || seen.Connections != 5 || seen.Malformed != 0 {

@@ -49,7 +49,7 @@ func TestNginxGetsSSLConfCommandOnlyWithOpenSSL(t *testing.T) {
 	conf := must.Value(template.ParseFS(templates, "templates/nginx.conf"))(t)
 	for _, openSSL := range []bool{false, true} {
 		var b strings.Builder
-		must.Succeed(t, conf.Execute(&b, settings{Options: Options{Cert: "cert.pem"}, OpenSSL: openSSL}))
+		must.Succeed(t, conf.Execute(&b, settings{Cert: "cert.pem", OpenSSL: openSSL}))
 		if got := strings.Contains(b.String(), "ssl_conf_command"); got != openSSL {
 			t.Errorf("with OpenSSL %t, the configuration has ssl_conf_command = %t", openSSL, got)
 		}

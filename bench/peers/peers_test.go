@@ -120,7 +120,7 @@ func TestLongInstalledPeersRelayCallsToAllHookServers(t *testing.T) {
 func TestTheConfigurationOfMqedgeForCallsIsHookAware(t *testing.T) {
 	mqedge := named(t, "mqedge")
 	path, err := mqedge.writeConfig(t.Context(), settings{
-		Options: Options{Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}, Calls: true}, Addr: "127.0.0.1:5", AdminAddr: "127.0.0.1:6",
+		Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}, Calls: true, Addr: "127.0.0.1:5", AdminAddr: "127.0.0.1:6",
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -151,8 +151,8 @@ func TestTheConfigurationOfMqedgeForCallsIsHookAware(t *testing.T) {
 func TestTheConfigurationOfMqedgeHasTheSettingsOfTheComparison(t *testing.T) {
 	mqedge := named(t, "mqedge")
 	path, err := mqedge.writeConfig(t.Context(), settings{
-		Options: Options{Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}, Cert: "c.pem", Key: "k.pem"},
-		Addr:    "127.0.0.1:5", AdminAddr: "127.0.0.1:6",
+		Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}, Cert: "c.pem", Key: "k.pem",
+		Addr: "127.0.0.1:5", AdminAddr: "127.0.0.1:6",
 	})
 	if err != nil {
 		t.Fatal(err)

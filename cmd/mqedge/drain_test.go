@@ -9,7 +9,6 @@ import (
 
 	"github.com/creack/pty"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/admin/admintest"
@@ -60,11 +59,11 @@ func TestADoubtfulEndpointIsQuotedInItsDrainCommand(t *testing.T) {
 
 func TestEnableSaysWhenTheEndpointStaysOutOfUse(t *testing.T) {
 	const terminating = "pod is terminating"
-	pod := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.1:1883", Name: "emqx-0", Up: true, Draining: true, Reason: terminating}}
-	other := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.2:1883", Up: true}}
-	held := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.3:1883", Up: true, Draining: true, Excluded: true, Reason: "cannot connect"}}
+	pod := admin.Endpoint{Address: "10.0.0.1:1883", Name: "emqx-0", Up: true, Draining: true, Reason: terminating}
+	other := admin.Endpoint{Address: "10.0.0.2:1883", Up: true}
+	held := admin.Endpoint{Address: "10.0.0.3:1883", Up: true, Draining: true, Excluded: true, Reason: "cannot connect"}
 	s := new(admintest.Scene)
-	lost := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.4:1883", Up: true}}
+	lost := admin.Endpoint{Address: "10.0.0.4:1883", Up: true}
 	at := netip.MustParseAddrPort
 	s.Now.Members = []gossip.Member{{Addr: at("10.0.0.4:7946")}, {Addr: at("10.0.0.2:7946")}, {Addr: at("10.0.0.2:7947"), Alive: true}}
 	s.Now.Upstreams = []admin.Upstream{{Name: "emqx", Endpoints: []admin.Endpoint{pod, other, held, lost}}}
@@ -120,7 +119,7 @@ func TestInAScriptADrainOfTheLastEndpointEndsWithAWarning(t *testing.T) {
 	}{{"drain node2", 1, 0}, {"drain --host node2 --wait", 0, 0}, {"drain node2 --wait --timeout 1ms", 1, exitTimeout}} {
 		s := admintest.Busy()
 		s.Emptied, s.Unsaved = []string{"emqx"}, "set state_file"
-		s.Progress.Edges = []maintenance.EdgeProgress{{Report: maintenance.Report{State: maintenance.Complete, Connections: test.connections, Stranded: 3}}}
+		s.Progress.Edges = []maintenance.EdgeProgress{{State: maintenance.Complete, Connections: test.connections, Stranded: 3}}
 		var both, stdout strings.Builder
 		code := command(t, s, test.line, strings.NewReader("no\n"), io.MultiWriter(&both, &stdout), &both)
 		const warning = "\nwarning: no endpoint is left in emqx; clients will be refused\n"

@@ -15,7 +15,7 @@ func reportOnN1(onA, onB []string) maintenance.Fitness {
 	f := maintenance.Fitness{Node: "n1", Edges: []maintenance.EdgeFitness{{Edge: "a"}, {Edge: "b"}}}
 	for i, upstreams := range [][]string{onA, onB} {
 		for _, name := range upstreams {
-			e := maintenance.EndpointFitness{Endpoint: maintenance.Endpoint{Upstream: name, Node: "n1"}, Targeted: true, Devices: true}
+			e := maintenance.EndpointFitness{Upstream: name, Node: "n1", Targeted: true, Devices: true}
 			f.Edges[i].Endpoints = append(f.Edges[i].Endpoints, e)
 		}
 	}

@@ -73,7 +73,7 @@ func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 					if test.lasts > 0 && time.Since(began) >= test.lasts {
 						r, err = report{State: complete}, nil
 					}
-					return maintenance.Progress{Edges: []maintenance.EdgeProgress{{Edge: "edge-1", Report: report{State: complete}}, {Edge: "edge-2", Report: r}}}, err
+					return maintenance.Progress{Edges: []maintenance.EdgeProgress{{Edge: "edge-1", State: complete}, {Edge: "edge-2", Report: r}}}, err
 				}, &out, &errs)
 				if said := fmt.Sprint(&out, err); exitCodeOf(err) != test.code || time.Since(began) != test.took || !strings.Contains(said, test.says) {
 					t.Errorf("exit code %d after %v: %s", exitCodeOf(err), time.Since(began), said)

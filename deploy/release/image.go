@@ -102,7 +102,7 @@ func scratch() v1.Image {
 }
 
 func (p platform) indexEntry(image v1.Image) mutate.IndexAddendum {
-	return mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: p.os, Architecture: p.arch}}}
+	return mutate.IndexAddendum{Add: image, Platform: &v1.Platform{OS: p.os, Architecture: p.arch}}
 }
 
 // image adds the program and the settings to a base image.

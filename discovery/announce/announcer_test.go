@@ -51,7 +51,7 @@ func run(t *testing.T, a *Announcer) {
 }
 
 func inFile(addr string) Endpoint {
-	return Endpoint{Announcement: gossip.Announcement{Service: "emqx", Addr: addr, Weight: 1}, Check: Check{Type: "none"}}
+	return Endpoint{Service: "emqx", Addr: addr, Weight: 1, Check: Check{Type: "none"}}
 }
 
 func containerWith(name, run string, endpoints ...docker.Endpoint) docker.Container {
@@ -186,9 +186,7 @@ func TestWhatAContainerSaysIsLaidOverTheDefaults(t *testing.T) {
 		Service: "emqx", Addr: ":1883", SendProxy: "on", Check: docker.Check{Type: "emqx", Addr: "10.0.0.5:28083", Fall: 9, Interval: time.Second},
 	})
 	want := Endpoint{
-		Announcement: gossip.Announcement{
-			Service: "emqx", Addr: ":1883", Weight: 1, Facts: map[string]string{"send_proxy": "on", "container": strings.Repeat("ü", 64)},
-		},
+		Service: "emqx", Addr: ":1883", Weight: 1, Facts: map[string]string{"send_proxy": "on", "container": strings.Repeat("ü", 64)},
 		Check: Check{Type: "emqx", Addr: "10.0.0.5:28083", Interval: time.Second, Timeout: time.Second, Rise: 2, Fall: 9},
 	}
 	if !reflect.DeepEqual(e.Endpoint, want) {

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
@@ -28,7 +27,7 @@ func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
 		"emqx at another port":   {Check{Type: "emqx", Path: "/x", Addr: ":8081"}, "", &probe.EMQX{Path: "/x", Port: 8081}},
 		"emqx in a container":    {Check{Type: "emqx", Addr: "10.0.0.5:28083"}, "", &probe.EMQX{Port: 28083}},
 	} {
-		e := Endpoint{Announcement: gossip.Announcement{Facts: map[string]string{FactSendProxy: c.sendProxy}}, Check: c.check}
+		e := Endpoint{Facts: map[string]string{FactSendProxy: c.sendProxy}, Check: c.check}
 		if got := e.prober("id"); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}

@@ -38,8 +38,8 @@ func (h Handover) entries() []*entry {
 	var out []*entry
 	for _, one := range h.Endpoints {
 		out = append(out, &entry{
-			Endpoint: Endpoint{Announcement: gossip.Announcement{Service: one.Service, Addr: one.Address}},
-			runID:    one.Run, health: announcedAs(one.Health),
+			Service: one.Service, Addr: one.Address,
+			runID: one.Run, health: announcedAs(one.Health),
 		})
 	}
 	return out

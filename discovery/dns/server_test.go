@@ -106,7 +106,7 @@ func (s *server) answer(question []byte, tcp bool) []byte {
 	q := m.Questions[0]
 	records, known := s.zone[q.Name.String()]
 	answer := dnsmessage.Message{
-		Header:    dnsmessage.Header{ID: m.ID, Response: true, Authoritative: true, RecursionAvailable: true, RCode: s.code},
+		ID: m.ID, Response: true, Authoritative: true, RecursionAvailable: true, RCode: s.code,
 		Questions: m.Questions,
 	}
 	switch {

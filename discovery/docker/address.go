@@ -103,7 +103,7 @@ func (d details) locatePublished(port int, host hostAddress) (found location, pu
 			continue // Docker has not assigned the port yet.
 		}
 		if binding.HostIP == "" {
-			all = append(all, candidate{location: location{addr: host.withPort(number)}, rank: rankWildcard, port: number})
+			all = append(all, candidate{addr: host.withPort(number), rank: rankWildcard, port: number})
 			continue
 		}
 		ip, err := netip.ParseAddr(binding.HostIP)
@@ -112,11 +112,11 @@ func (d details) locatePublished(port int, host hostAddress) (found location, pu
 		case ip.IsUnspecified() && family.IsValid() && family.Is4() != ip.Is4():
 			publishedForOtherFamily = true
 		case ip.IsUnspecified():
-			all = append(all, candidate{location: location{addr: host.withPort(number)}, rank: rankWildcard, port: number})
+			all = append(all, candidate{addr: host.withPort(number), rank: rankWildcard, port: number})
 		case ip.IsLoopback():
-			all = append(all, candidate{location: location{addr: joinAddrPort(ip, number), note: noteLoopback}, rank: rankLoopback, port: number})
+			all = append(all, candidate{addr: joinAddrPort(ip, number), note: noteLoopback, rank: rankLoopback, port: number})
 		default:
-			all = append(all, candidate{location: location{addr: joinAddrPort(ip.WithZone(""), number)}, rank: rankSpecific, port: number})
+			all = append(all, candidate{addr: joinAddrPort(ip.WithZone(""), number), rank: rankSpecific, port: number})
 		}
 	}
 	if len(all) == 0 {

@@ -148,8 +148,10 @@ func (d details) listeners() []listener {
 }
 
 func newListener(parsed emqxenv.Listener, isDefault bool) listener {
-	l := listener{isDefault: isDefault, disabled: parsed.Off}
-	l.server = server{port: parsed.Port, ip: parsed.IP, bindVariable: parsed.From, sendProxy: parsed.ProxyProtocol, checkType: "mqtt"}
+	l := listener{
+		isDefault: isDefault, disabled: parsed.Off,
+		port: parsed.Port, ip: parsed.IP, bindVariable: parsed.From, sendProxy: parsed.ProxyProtocol, checkType: "mqtt",
+	}
 	if parsed.Port == 0 {
 		bind := sanitize(parsed.Bind)
 		l.err = fmt.Errorf("cannot parse %s=%s: %q is not a port from 1 to 65535", parsed.From, bind, bind[strings.LastIndexByte(bind, ':')+1:])

@@ -331,7 +331,7 @@ func TestRefusedAddressesAreCountedOnceAndNotShown(t *testing.T) {
 }
 
 func TestADeltaBringsEveryReceiverItCanToTheSameSet(t *testing.T) {
-	own := ownSet{set: set{origin: "a~1"}}
+	own := ownSet{origin: "a~1"}
 	sets := [][]int{{1}, {1, 2}, {1, 2, 3}, {2, 3}, {3}, {}, {4, 5}, {5}}
 	announcements := func(ids []int) map[endpointKey]announcement {
 		m := make(map[endpointKey]announcement)
@@ -372,7 +372,7 @@ func equalSets(a, b wireSet) bool {
 }
 
 func TestADeltaFitsIntoAPacketOrOnlySaysThatThereIsMore(t *testing.T) {
-	own := ownSet{set: set{origin: "a~1"}}
+	own := ownSet{origin: "a~1"}
 	for size := range 200 {
 		announcements := make(map[endpointKey]announcement)
 		for _, a := range many(size) {

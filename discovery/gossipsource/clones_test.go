@@ -38,7 +38,7 @@ func (s *site) nodes() map[string][]host {
 	var members []gossip.Member
 	for _, e := range s.endpoints {
 		agents := strings.Fields(e.agents)
-		announced = append(announced, gossip.Endpoint{Endpoint: balancer.Endpoint{Addr: e.addr}, Host: "vm", Announced: agents})
+		announced = append(announced, gossip.Endpoint{Addr: e.addr, Host: "vm", Announced: agents})
 		for _, name := range agents {
 			if addr, err := netip.ParseAddrPort(name); err == nil {
 				members = append(members, gossip.Member{Name: name, Addr: addr})

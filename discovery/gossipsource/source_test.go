@@ -31,7 +31,7 @@ func newRig(log *testlog.Buffer, pool *balancer.Pool, addrs ...string) rig {
 	inventory := discovery.NewInventory(pool, discovery.State{})
 	inventory.Configure(set(addrs...), []discovery.SourceConfig{{Name: "gossip", Query: "mqtt"}})
 	return begin(inventory, Options{
-		Settings: Settings{Service: "mqtt", SendProxy: "v1"}, Upstream: "emqx", Pool: pool, Reported: func() {}, Log: log.Logger(),
+		Service: "mqtt", SendProxy: "v1", Upstream: "emqx", Pool: pool, Reported: func() {}, Log: log.Logger(),
 	})
 }
 
@@ -49,7 +49,7 @@ func (g rig) onNewNode(service string) rig {
 }
 
 func announced(addr string, state gossip.State) gossip.Endpoint {
-	return gossip.Endpoint{Endpoint: balancer.Endpoint{Addr: addr}, State: state}
+	return gossip.Endpoint{Addr: addr, State: state}
 }
 
 func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {

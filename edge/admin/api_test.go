@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/journal"
@@ -114,10 +112,8 @@ type complete struct{ process }
 func (*complete) Listeners() []Listener {
 	return []Listener{{
 		Name: "mqtts", Addresses: []string{"127.0.0.1:8884"}, Protocol: "mqtt", TLS: true, Upstream: "emqx",
-		Stats: proxy.Stats{
-			Active: 1, HalfOpen: 2, Waiting: 3, Accepted: 4, Refused: map[string]uint64{"rate": 5}, Closed: map[string]uint64{"client_closed": 6},
-			BytesIn: 7, BytesOut: 8, MessagesIn: 9, MessagesOut: 10, LastRefusal: "rate: too many",
-		},
+		Active: 1, HalfOpen: 2, Waiting: 3, Accepted: 4, Refused: map[string]uint64{"rate": 5}, Closed: map[string]uint64{"client_closed": 6},
+		BytesIn: 7, BytesOut: 8, MessagesIn: 9, MessagesOut: 10, LastRefusal: "rate: too many",
 	}}
 }
 
@@ -125,15 +121,13 @@ func (*complete) Upstreams() []Upstream {
 	return []Upstream{
 		{Name: "emqx", Protocol: "mqtt", Endpoints: []Endpoint{
 			{
-				EndpointStatus: balancer.EndpointStatus{
-					Address: "10.0.0.1:1883", Weight: 1, Source: "static", Up: true, Draining: true, Ejected: true, Reason: "drained by hand",
-					Connections: 2, ConnectsTotal: 3, FailuresTotal: 4, ConnectSeconds: 0.5, AnswerSeconds: 0.25,
-				},
+				Address: "10.0.0.1:1883", Weight: 1, Source: "static", Up: true, Draining: true, Ejected: true, Reason: "drained by hand",
+				Connections: 2, ConnectsTotal: 3, FailuresTotal: 4, ConnectSeconds: 0.5, AnswerSeconds: 0.25,
 				Container: "emqx-1", State: Draining, Health: Up,
 			},
-			{State: Down, Health: Down, EndpointStatus: balancer.EndpointStatus{Address: "[::1]:1883"}},
+			{State: Down, Health: Down, Address: "[::1]:1883"},
 		}},
-		{Name: "hooks", Protocol: "grpc", Endpoints: []Endpoint{{State: Down, Health: Down, EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.1:9000"}, Provider: &exhook.ProviderStatus{
+		{Name: "hooks", Protocol: "grpc", Endpoints: []Endpoint{{State: Down, Health: Down, Address: "10.0.0.1:9000", Provider: &exhook.ProviderStatus{
 			Connected: true, Loaded: true, Nodes: []string{"emqx@10.0.0.1"}, Hooks: []string{"emqx.exhook.v3 message.publish (#)"},
 			InFlight: 1, Limit: 12, Calls: 2, Failures: 3, Seconds: 0.5, LastError: "OnMessagePublish: no",
 		}}}, ExHook: &exhook.Status{
@@ -169,9 +163,7 @@ func (*complete) Successors() []container.Process { return []container.Process{{
 
 func (*complete) Certificates() []Certificate {
 	return []Certificate{{
-		CertificateStatus: certs.CertificateStatus{
-			CertFile: "edge.pem", Names: []string{"edge.example.com"}, Issuer: "CN=ca", NotBefore: noon, NotAfter: noon.Add(time.Hour),
-		},
+		CertFile: "edge.pem", Names: []string{"edge.example.com"}, Issuer: "CN=ca", NotBefore: noon, NotAfter: noon.Add(time.Hour),
 		Listeners: []string{"mqtts"}, Error: "key.pem: permission denied",
 	}}
 }

@@ -53,8 +53,8 @@ func forecastsDrains(t *testing.T, b *browser) {
 		s.Change(address, func(e *admin.Endpoint) { e.Node = "emqx@one" })
 	}
 	s.Forecasts = []maintenance.EdgeForecast{
-		{Edge: "edge-1", State: maintenance.Complete, Clients: maintenance.Clients{Live: 4000, Reconnect: 500}},
-		{Edge: "edge-2", State: maintenance.Complete, Clients: maintenance.Clients{Live: 1000, Reconnect: 100}},
+		{Edge: "edge-1", State: maintenance.Complete, Live: 4000, Reconnect: 500},
+		{Edge: "edge-2", State: maintenance.Complete, Live: 1000, Reconnect: 100},
 	}
 	p, _ := watch(t, b, s)
 	p.press("Drain 10.0.0.11:1883 of emqx")

@@ -14,7 +14,6 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/admin/admintest"
@@ -355,7 +354,7 @@ func saysNothingIsThere(t *testing.T, b *browser) {
 	s.Locked(func() {
 		s.Now.Upstreams = []admin.Upstream{{Name: "hooks", Protocol: "grpc", ExHook: &exhook.Status{
 			Nodes: []exhook.NodeStatus{}, Hooks: []exhook.HookStatus{}, Drift: []exhook.DriftStatus{},
-		}, Endpoints: []admin.Endpoint{{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.21:9000"}, Provider: &exhook.ProviderStatus{}}}}}
+		}, Endpoints: []admin.Endpoint{{Address: "10.0.0.21:9000", Provider: &exhook.ProviderStatus{}}}}}
 	})
 	p.says("No EMQX node has called yet")
 	p.says("No hook has been called")

@@ -230,7 +230,7 @@ func progressFromConnections(d Drains, endpoints []maintenance.Endpoint) mainten
 		hosts = []string{""}
 	}
 	for _, host := range hosts {
-		p.Edges = append(p.Edges, maintenance.EdgeProgress{Edge: host, Report: maintenance.Report{State: maintenance.TooOld}})
+		p.Edges = append(p.Edges, maintenance.EdgeProgress{Edge: host, State: maintenance.TooOld})
 	}
 	drained := 0
 	for _, one := range d.Drained {

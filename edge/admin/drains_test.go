@@ -103,7 +103,7 @@ func TestAWatchRequestsTheProgressOfItsCommand(t *testing.T) {
 
 func TestClientsThatAnotherDrainHasStrandedAreStillAwaited(t *testing.T) {
 	c := NewClient(serve(t, &process{}, loopback, ""))
-	p, err := c.Watch(Change{Change: maintenance.Change{Command: "drain-1"}}).Progress(t.Context())
+	p, err := c.Watch(Change{Command: "drain-1"}).Progress(t.Context())
 	if s := p.Sum(); err != nil || s.Absent != 5 || s.Stranded != 0 {
 		t.Errorf("got %+v, %v", s, err)
 	}

@@ -66,10 +66,10 @@ func TestAnOldServerNeverIgnoresAFilterOfRefusedClientsOrACount(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	c := NewClient(server.Listener.Addr().String())
-	if list, err := c.Refused(t.Context(), RefusedQuery{Filter: group.Filter{ClientID: "dev-7"}, Since: time.Minute}); err != nil || list.Total != 7 {
+	if list, err := c.Refused(t.Context(), RefusedQuery{ClientID: "dev-7", Since: time.Minute}); err != nil || list.Total != 7 {
 		t.Errorf("filters that every version knows: %+v, %v", list, err)
 	}
-	for _, query := range []RefusedQuery{{Filter: group.Filter{Username: "ann"}}, {Reason: "denied"}} {
+	for _, query := range []RefusedQuery{{Username: "ann"}, {Reason: "denied"}} {
 		if _, err := c.Refused(t.Context(), query); err == nil || !strings.Contains(err.Error(), "too old") {
 			t.Errorf("%+v: %v", query, err)
 		}

@@ -21,10 +21,10 @@ func TestRefusedClientsAreFound(t *testing.T) {
 		want  int
 	}{
 		{admin.RefusedQuery{}, 3},
-		{admin.RefusedQuery{Filter: group.Filter{Network: must.Value(group.ParseNetwork("203.0.113.7"))(t)}}, 1},
-		{admin.RefusedQuery{Filter: group.Filter{Network: must.Value(group.ParseNetwork("203.0.113.7:51234"))(t)}}, 1}, // as connections shows it
-		{admin.RefusedQuery{Filter: group.Filter{Network: must.Value(group.ParseNetwork("203.0.113.9/24"))(t)}}, 2},
-		{admin.RefusedQuery{Filter: group.Filter{ClientID: admintest.Refused(noon).Refused[1].ClientID}}, 1},
+		{admin.RefusedQuery{Network: must.Value(group.ParseNetwork("203.0.113.7"))(t)}, 1},
+		{admin.RefusedQuery{Network: must.Value(group.ParseNetwork("203.0.113.7:51234"))(t)}, 1}, // as connections shows it
+		{admin.RefusedQuery{Network: must.Value(group.ParseNetwork("203.0.113.9/24"))(t)}, 2},
+		{admin.RefusedQuery{ClientID: admintest.Refused(noon).Refused[1].ClientID}, 1},
 		{admin.RefusedQuery{Since: time.Second}, 0},
 	} {
 		list, err := c.Refused(context.Background(), test.query)

@@ -21,7 +21,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/journal"
@@ -60,14 +59,14 @@ type process struct {
 }
 
 func (p *process) Listeners() []Listener {
-	return []Listener{{Name: "mqtts", Addresses: []string{"127.0.0.1:8884"}, Protocol: "mqtt", TLS: true, Upstream: "emqx", Stats: proxy.Stats{Refused: map[string]uint64{"rate": 3}}}}
+	return []Listener{{Name: "mqtts", Addresses: []string{"127.0.0.1:8884"}, Protocol: "mqtt", TLS: true, Upstream: "emqx", Refused: map[string]uint64{"rate": 3}}}
 }
 
 func (p *process) Upstreams() []Upstream {
 	return []Upstream{
 		{Name: "emqx", Protocol: "mqtt", Endpoints: []Endpoint{
-			{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.1:1883", Weight: 1, Source: "static", Up: true}},
-			{EndpointStatus: balancer.EndpointStatus{Address: "[::1]:1883", Name: "node2"}},
+			{Address: "10.0.0.1:1883", Weight: 1, Source: "static", Up: true},
+			{Address: "[::1]:1883", Name: "node2"},
 		}},
 		{Name: "none", Protocol: "tcp"},
 	}
@@ -226,7 +225,7 @@ func (p *process) PreviewDrain(t intent.Target, local bool) (maintenance.Change,
 
 func (p *process) ForecastDrain(_ context.Context, t intent.Target, local bool) (maintenance.Forecast, error) {
 	change, err := p.PreviewDrain(t, local)
-	return maintenance.Forecast{Change: change, Clients: maintenance.Clients{Live: 7}}, err
+	return maintenance.Forecast{Change: change, Live: 7}, err
 }
 
 func (p *process) Fitness(_ context.Context, t intent.Target, local bool) (maintenance.Fitness, error) {

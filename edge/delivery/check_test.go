@@ -43,7 +43,7 @@ func configOf(endpoints []balancer.Endpoint) delivery.Config {
 	pool := balancer.New("emqx", balancer.Options{})
 	pool.Update(endpoints)
 	return delivery.Config{
-		Account: delivery.Account{Topic: "check"}, Dialer: dial.Dialer{Proxy: 2}, Policy: delivery.Avoid, Pool: pool,
+		Topic: "check", Dialer: dial.Dialer{Proxy: 2}, Policy: delivery.Avoid, Pool: pool,
 		Known: func() []balancer.Endpoint { return endpoints },
 	}
 }

@@ -121,7 +121,7 @@ func TestAMismatchOfPROXYProtocolIsLoggedOncePerChange(t *testing.T) {
 func TestAMismatchAtAnotherPortIsNotOneOfTheUpstream(t *testing.T) {
 	found := NewMismatches("emqx", slog.New(slog.DiscardHandler))
 	for port, want := range map[int]bool{0: true, 1884: false} {
-		c := NewCheck(CheckOptions{CheckSettings: CheckSettings{Type: "mqtt", Port: port}, Mismatches: found, Log: slog.New(slog.DiscardHandler)})
+		c := NewCheck(CheckOptions{Type: "mqtt", Port: port, Mismatches: found, Log: slog.New(slog.DiscardHandler)})
 		c.probers = map[int]balancer.Prober{c.options.Port: &answering{err: &probe.ProxyMismatch{Expects: true}}}
 		addr := map[int]string{0: "a:1883", 1884: "b:1883"}[port]
 		c.Probe(t.Context(), addr)
@@ -158,9 +158,9 @@ func TestEachEndpointIsCheckedAtItsOwnPortWithTheAuthorization(t *testing.T) {
 	}
 	for _, kind := range []string{"emqx", "http"} {
 		c := NewCheck(CheckOptions{
-			CheckSettings: CheckSettings{Type: kind, Port: api(http.StatusOK), Authorization: "Basic abc"},
-			Ports:         map[string]int{"127.0.0.1:2": api(http.StatusServiceUnavailable)},
-			Log:           (&testlog.Buffer{}).Logger(),
+			Type: kind, Port: api(http.StatusOK), Authorization: "Basic abc",
+			Ports: map[string]int{"127.0.0.1:2": api(http.StatusServiceUnavailable)},
+			Log:   (&testlog.Buffer{}).Logger(),
 		})
 		c.Configure(dial.Dialer{}, nil)
 		if err := c.Probe(t.Context(), "127.0.0.1:1"); err != nil {

@@ -63,7 +63,7 @@ func (p *process) start(w *world) {
 	})
 	p.hooks = exhook.New(exhook.Options{
 		Name: "hooks", Pool: balancer.New("hooks", balancer.Options{}), State: hookState, Observed: p.gate.Wake,
-		Settings: exhook.Settings{Hooks: &exhook.Hooks{Configured: []hook.Spec{{Name: "client.authenticate"}}}},
+		Hooks: &exhook.Hooks{Configured: []hook.Spec{{Name: "client.authenticate"}}},
 	}, p.loop)
 	p.loop.group = grpcrelay.NewGroup(p.hooks.Relay())
 	config := hookgate.Config{

@@ -70,7 +70,7 @@ func (e *endpoints) add(now time.Time, sample map[EndpointKey]EndpointSample) {
 	for key, s := range sample {
 		r := e.records[key]
 		if r == nil {
-			r = &EndpointRecord{EndpointKey: key, EndpointTotals: EndpointTotals{CountedSince: now}}
+			r = &EndpointRecord{EndpointKey: key, CountedSince: now}
 			e.records[key] = r
 		}
 		r.Seen = now

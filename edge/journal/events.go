@@ -42,9 +42,10 @@ func (e *events) add(now time.Time, level slog.Level, text string, attrs []Attri
 	for i := range attrs {
 		attrs[i].Value = truncate(attrs[i].Value)
 	}
-	r := entry{mergeKey: mergeKeyOf(level, text, attrs), Event: Event{
-		Time: now, FirstTime: now, Count: n, Level: levelName(level), Text: truncate(text), Attributes: attrs,
-	}}
+	r := entry{
+		mergeKey: mergeKeyOf(level, text, attrs),
+		Time:     now, FirstTime: now, Count: n, Level: levelName(level), Text: truncate(text), Attributes: attrs,
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.lastID++

@@ -45,8 +45,8 @@ type searchMember struct {
 
 // searchPair returns the edges a and b. The device is connected to b.
 func searchPair() (a, b *searchMember) {
-	a = &searchMember{Member: maintenance.Member{Name: "a~1", Host: "a"}}
-	b = &searchMember{Member: maintenance.Member{Name: "b~1", Host: "b"}, role: currentRole, other: a}
+	a = &searchMember{Name: "a~1", Host: "a"}
+	b = &searchMember{Name: "b~1", Host: "b", role: currentRole, other: a}
 	a.other = b
 	b.found = maintenance.Device{Total: 1, Connections: []proxy.Connection{{ClientID: soughtID, Username: "private"}}}
 	return a, b

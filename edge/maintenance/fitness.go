@@ -121,7 +121,7 @@ func (x *Exchange) askFitness(ctx context.Context, t intent.Target, peers []peer
 
 func (x *Exchange) serveFitness(r *targetRequest, now time.Time) *exchangeResponse {
 	own := x.ownFitness(r.Target, now)
-	return &exchangeResponse{ID: r.ID, EdgeForecast: EdgeForecast{State: own.State}, Fitness: own.Endpoints}
+	return &exchangeResponse{ID: r.ID, State: own.State, Fitness: own.Endpoints}
 }
 
 func (x *Exchange) ownFitness(t intent.Target, now time.Time) EdgeFitness {

@@ -17,7 +17,7 @@ func TestTheChecksOfAnAgentCountOnlyForHookServers(t *testing.T) {
 		"an edge":                    {edge, peer{}, true, true},
 		"a dead edge":                {edge, peer{Member: dead}, true, true},
 		"an independent edge":        {edge, peer{role: independentEdge}, true, true},
-		"a forgotten edge":           {edge, peer{Member: Member{Dead: true, Forgotten: true}}, false, false},
+		"a forgotten edge":           {edge, peer{Dead: true, Forgotten: true}, false, false},
 		"an old agent":               {edge, peer{role: presumedAgent}, false, false},
 		"an agent with hooks":        {edge, peer{hooksOnly: true}, false, true},
 		"a dead agent":               {edge, peer{Member: dead, hooksOnly: true}, false, false},

@@ -88,7 +88,7 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 func (x *Exchange) countGroup(ctx context.Context, f group.Filter, b *intent.Book, local bool) (k Kicking, members []string) {
 	a := x.roster.audienceOf(&b.View, local, b.Now)
 	k = Kicking{
-		Outcome: Outcome{On: describeScope(&b.View, local)}, Edges: []EdgeKick{{Edge: a.self}},
+		On: describeScope(&b.View, local), Edges: []EdgeKick{{Edge: a.self}},
 		Uncounted: a.uncounted, PresumedAgents: a.presumedAgents,
 	}
 	k.Edges[0].Matching, k.Edges[0].State = x.countMatching(f)

@@ -58,7 +58,7 @@ func (p *process) upstream(s side, renames int) intent.Upstream {
 func (p *process) Apply(s *intent.State) (routes uint64) {
 	w := p.edge.w
 	for _, b := range w.brokers {
-		_, p.drained[b.index] = s.Drains.Of(intent.Subject{Place: intent.Place{Upstream: b.side.name(p.renames), Address: b.address}, Name: b.name})
+		_, p.drained[b.index] = s.Drains.Of(intent.Subject{Upstream: b.side.name(p.renames), Address: b.address, Name: b.name})
 	}
 	share := w.shareInFile
 	if set, found := s.Shares[intent.Route{Listener: listener, Upstream: green.name(p.renames)}]; found {

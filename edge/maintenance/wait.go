@@ -153,7 +153,7 @@ func (w *Wait) addDeadEdges(p *Progress) {
 		if !unfinished {
 			continue
 		}
-		p.Edges = append(p.Edges, EdgeProgress{Edge: host, Report: Report{State: Silent, Member: member}})
+		p.Edges = append(p.Edges, EdgeProgress{Edge: host, State: Silent, Member: member})
 		// Uncounted lists the edges without a report, and this one now has one.
 		p.Uncounted = slices.DeleteFunc(slices.Clone(p.Uncounted), func(other string) bool { return other == host })
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
@@ -19,16 +18,15 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/problem"
-	"github.com/mqedge/mqedge/proxy"
 )
 
 func healthy() (f Facts) {
 	endpoint := func(addr string) admin.Endpoint {
-		return admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: addr, Up: true, Connections: 500, AnswerSeconds: 0.002}}
+		return admin.Endpoint{Address: addr, Up: true, Connections: 500, AnswerSeconds: 0.002}
 	}
 	f.Ready = true
 	f.HooksInUse = map[string]bool{"emqx": true}
-	f.Listeners = []admin.Listener{{Name: "mqtt", Stats: proxy.Stats{Active: 1000}}}
+	f.Listeners = []admin.Listener{{Name: "mqtt", Active: 1000}}
 	f.Upstreams = []admin.Upstream{{
 		Name: "emqx", Protocol: "mqtt", Endpoints: []admin.Endpoint{endpoint("a:1"), endpoint("b:1")},
 		ExHook: &exhook.Status{Hooks: []exhook.HookStatus{{Name: "client.authenticate"}}},
@@ -47,7 +45,7 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 	}
 	slow := func(e *admin.Endpoint, seconds float64) { e.AnswerSeconds, e.ConnectsTotal = seconds, 10 }
 	automatic := func(notAfter time.Time) []admin.Certificate {
-		return []admin.Certificate{{CertificateStatus: certs.CertificateStatus{NotAfter: notAfter}, Error: "refused", ACME: &acme.Status{Error: "refused"}}}
+		return []admin.Certificate{{NotAfter: notAfter, Error: "refused", ACME: &acme.Status{Error: "refused"}}}
 	}
 	for name, c := range map[string]struct {
 		change func(p parts)
@@ -146,7 +144,7 @@ func TestDeadPortsAreNamedByTheirNodeIfAllOfThemAreDead(t *testing.T) {
 		u := &p.facts.Upstreams[0]
 		for _, address := range []string{"n10:1", "n10:2", "n9:1", "n9:2"} {
 			node, _, _ := strings.Cut(address, ":")
-			u.Endpoints = append(u.Endpoints, admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: address, Node: node, Cause: "refused", Reason: address}})
+			u.Endpoints = append(u.Endpoints, admin.Endpoint{Address: address, Node: node, Cause: "refused", Reason: address})
 		}
 		u.Endpoints[5].Up = true
 		p.after(time.Minute)

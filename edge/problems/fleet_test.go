@@ -8,7 +8,6 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/admin"
-	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/logins"
 )
 
@@ -229,7 +228,7 @@ func (s *site) facts(now time.Time) (f Facts) {
 	}
 	for name, log := range s.logs {
 		f.Logins[name] = log.Report(now)
-		f.Listeners = append(f.Listeners, admin.Listener{Name: name, Stats: proxy.Stats{Active: connected[name]}})
+		f.Listeners = append(f.Listeners, admin.Listener{Name: name, Active: connected[name]})
 	}
 	for name, pool := range s.pools {
 		u := admin.Upstream{Name: name, Protocol: "mqtt"}

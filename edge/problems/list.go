@@ -146,7 +146,7 @@ func (l *List) update() {
 func (l *List) confirm(p problem.Problem, now time.Time) *entry {
 	e := l.entries[identityOf(p)]
 	if e == nil {
-		e = &entry{Problem: problem.Problem{Since: now}}
+		e = &entry{Since: now}
 		l.entries[identityOf(p)] = e
 	}
 	p.Since = e.Since

@@ -15,10 +15,12 @@ import (
 
 func TestOnlyAPostponedChangeGetsAdviceAboutMemory(t *testing.T) {
 	for _, cause := range []error{errors.New("unknown key"), fmt.Errorf("big.txt: %w", watch.ErrPostponed)} {
-		facts := Facts{Status: admin.Status{Ready: true}}
-		facts.FailedReload = &admin.FailedReload{Problems: []string{cause.Error()}}
-		facts.Certificates = []admin.Certificate{{Error: cause.Error()}}
-		facts.Reported = []problem.Problem{problem.Caused(problem.FileUnusable, "edge deny_file", "the list cannot be used", cause)}
+		facts := Facts{
+			Ready:        true,
+			FailedReload: &admin.FailedReload{Problems: []string{cause.Error()}},
+			Certificates: []admin.Certificate{{Error: cause.Error()}},
+			Reported:     []problem.Problem{problem.Caused(problem.FileUnusable, "edge deny_file", "the list cannot be used", cause)},
+		}
 		found := find(facts, new(trends), new(logins.Judge), time.Now())
 		if len(found) != 3 {
 			t.Fatalf("the problems are %v, want one each for the reload, the certificate and the list", found)

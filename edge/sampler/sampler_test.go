@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
@@ -74,7 +73,7 @@ func TestASampleHasRatesOfAListenerAndRefusalsAreEvents(t *testing.T) {
 func TestOnlyAnEndpointThatIsInUseIsInService(t *testing.T) {
 	var all []admin.Endpoint
 	for _, state := range admin.States() {
-		all = append(all, admin.Endpoint{State: state, EndpointStatus: balancer.EndpointStatus{Address: string(state)}})
+		all = append(all, admin.Endpoint{State: state, Address: string(state)})
 	}
 	s := Snapshot{Upstreams: map[string]Upstream{"u": {Endpoints: all}}}
 	j := sample(s, s, s)

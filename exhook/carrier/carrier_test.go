@@ -100,11 +100,12 @@ func newRig(t *testing.T, loops int, certificate *tls.Certificate) *rig {
 	must.Succeed(t, err)
 	pool := balancer.New("calls", balancer.Options{})
 	pool.Update([]balancer.Endpoint{{Addr: providers.Addr().String()}})
-	r.Carrier = New(r.relay, 0, exhook.Options{Name: "calls", Pool: pool, Settings: exhook.Settings{
+	r.Carrier = New(r.relay, 0, exhook.Options{
+		Name: "calls", Pool: pool,
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			return (&dial.Dialer{TLS: secure, Sources: r.sources}).DialHTTP2(ctx, r.relay, addr)
 		},
-	}})
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	relaying, carrying := make(chan struct{}), make(chan struct{})
 	go func() { defer close(relaying); r.relay.Run(ctx) }()

@@ -92,7 +92,7 @@ func refusalEvents(refusals []refused.Entry) []Event {
 		}
 		events = append(events, Event{
 			Kind: Refused, Time: e.Time, Address: e.Address, Attempts: e.Count, Explanation: e.Error, Remedy: e.Remedy,
-			Labels: Labels{Listener: e.Listener, Upstream: e.Upstream, Endpoint: e.Endpoint, Node: cmp.Or(e.Node, e.EndpointName), Reason: e.Reason},
+			Listener: e.Listener, Upstream: e.Upstream, Endpoint: e.Endpoint, Node: cmp.Or(e.Node, e.EndpointName), Reason: e.Reason,
 		})
 	}
 	return events[:min(len(events), maxPerID)]

@@ -34,8 +34,8 @@ func TestWhichFailingClientsAreTakenForDevices(t *testing.T) {
 		var all failingClients
 		for i := range test.clients {
 			all = append(all, &Failing{
-				Attempt: Attempt{Client: device(1 + i), Failure: &Failure{Doubt: test.doubt}},
-				Since:   noon.Add(-test.over), Latest: noon, Attempts: test.attempts, WasServed: test.wasServed,
+				Client: device(1 + i), Failure: &Failure{Doubt: test.doubt},
+				Since: noon.Add(-test.over), Latest: noon, Attempts: test.attempts, WasServed: test.wasServed,
 			})
 		}
 		h := History{Connected: test.connected, Fleet: [2]Fleet{{Peak: 100}}}

@@ -112,7 +112,7 @@ type handshakeDone struct {
 }
 
 func (handshakeDone) ClientHandshake(_ context.Context, _ string, c net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return c, credentials.TLSInfo{CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}, nil
+	return c, credentials.TLSInfo{SecurityLevel: credentials.PrivacyAndIntegrity}, nil
 }
 
 func (h handshakeDone) Clone() credentials.TransportCredentials { return h }

@@ -110,7 +110,7 @@ func (s *addressShard) count(key uint64, c *Connection) {
 	}
 	origin := c.Origin
 	origin.Username, origin.CommonName = clonePrefix(c.Username), clonePrefix(c.CommonName)
-	r := &addressRecord{Address: Address{Origin: origin, Count: counterLimit, First: first}, windowStart: first, inWindow: counterLimit}
+	r := &addressRecord{Origin: origin, Count: counterLimit, First: first, windowStart: first, inWindow: counterLimit}
 	r.add(c)
 	s.keys[at], s.records[at] = key, r
 }

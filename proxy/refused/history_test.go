@@ -12,8 +12,6 @@ import (
 	"time"
 	"unsafe"
 	"weak"
-
-	"github.com/mqedge/mqedge/proxy/group"
 )
 
 var began = time.Date(2026, 11, 2, 12, 0, 0, 0, time.UTC)
@@ -94,9 +92,9 @@ func TestEntriesAreFound(t *testing.T) {
 		want   int
 	}{
 		{Filter{}, 4},
-		{Filter{Filter: group.Filter{Network: netip.MustParsePrefix("10.0.0.2/31")}}, 2},
-		{Filter{Filter: group.Filter{Network: netip.MustParsePrefix("10.0.0.9/32")}}, 0},
-		{Filter{Filter: group.Filter{ClientID: "dev-3\xff"}}, 1},
+		{Filter{Network: netip.MustParsePrefix("10.0.0.2/31")}, 2},
+		{Filter{Network: netip.MustParsePrefix("10.0.0.9/32")}, 0},
+		{Filter{ClientID: "dev-3\xff"}, 1},
 		{Filter{Since: began.Add(time.Second)}, 3},
 	} {
 		if got := h.Find(c.filter); len(got) != c.want {
@@ -137,7 +135,7 @@ func TestClientsCannotUseUpTheMemory(t *testing.T) {
 	for range 2 {
 		h.Add(Entry{Time: began, ClientID: long, Username: long, CommonName: long, ServerName: long, Error: long})
 	}
-	got := h.Find(Filter{Filter: group.Filter{ClientID: long}})
+	got := h.Find(Filter{ClientID: long})
 	if len(got) != 1 || got[0].Count != 2 {
 		t.Fatalf("%d entries", len(got))
 	}

@@ -226,7 +226,7 @@ func modelClient(t *testing.T, r *Relay, v variant, seed uint64, co *net.TCPConn
 	if err != nil || state.Version != tls.VersionTLS13 || v.dials || seed%2 != 0 {
 		return std, inner
 	}
-	k := &rekeyer{TLS: TLS{Conn: own, rec: rec}, out: &chopped{co, rand.New(rand.NewPCG(seed, 7))}, rng: rand.New(rand.NewPCG(seed, 8))}
+	k := &rekeyer{Conn: own, rec: rec, out: &chopped{co, rand.New(rand.NewPCG(seed, 7))}, rng: rand.New(rand.NewPCG(seed, 8))}
 	if v.loops > 0 { // crypto/tls loses the read key when it cannot answer any more
 		k.asks = maxAsks
 	}

@@ -64,7 +64,7 @@ func TestWhatATurnQueuesLeavesInOneWrite(t *testing.T) {
 func TestStreamsLeaveNoDescriptorsAndNoBuffersBehind(t *testing.T) {
 	r := newRelay(t, 1)
 	defer running(t, r)()
-	g := &streamRig{variant: variant{loops: 1}, relay: r, group: r.NewGroup(GroupOptions{})}
+	g := &streamRig{loops: 1, relay: r, group: r.NewGroup(GroupOptions{})}
 	open := func() int {
 		all, err := os.ReadDir("/proc/self/fd")
 		must.Succeed(t, err)

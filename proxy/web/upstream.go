@@ -237,7 +237,7 @@ func (b *responseBody) endLease() { b.once.Do(func() { b.lease.Done(balancer.Ser
 
 func (u *Upstream) newResponseBody(x *exchange, b io.ReadCloser, lease *balancer.Lease) io.ReadCloser {
 	if w, ok := b.(io.Writer); ok { // Only the body of a 101 response can be written to.
-		return &upgradedBody{responseBody: responseBody{ReadCloser: b, lease: lease}, Writer: w, conn: x.conn, buffers: &u.buffers}
+		return &upgradedBody{ReadCloser: b, lease: lease, Writer: w, conn: x.conn, buffers: &u.buffers}
 	}
 	return &responseBody{ReadCloser: b, lease: lease}
 }

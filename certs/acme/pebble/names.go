@@ -56,7 +56,7 @@ func (n *dnsServer) respond(conn net.Conn) {
 		return
 	}
 	q := m.Questions[0]
-	reply := dnsmessage.Message{Header: dnsmessage.Header{ID: m.ID, Response: true, RecursionAvailable: true}, Questions: m.Questions}
+	reply := dnsmessage.Message{ID: m.ID, Response: true, RecursionAvailable: true, Questions: m.Questions}
 	if q.Type == dnsmessage.TypeA && len(n.addresses) > 0 {
 		addr := netip.MustParseAddr(n.addresses[n.next.Add(1)%uint64(len(n.addresses))])
 		reply.Answers = []dnsmessage.Resource{{

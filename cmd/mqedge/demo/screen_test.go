@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
 )
@@ -17,14 +16,15 @@ func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {
 	v := view{
 		answered: true,
 		endpoints: []admin.Endpoint{
-			{State: admin.Up, EndpointStatus: balancer.EndpointStatus{Address: "127.0.0.11:40211", Up: true, Source: "gossip", Connections: 24, ConnectsTotal: 31}},
-			{State: admin.Down, EndpointStatus: balancer.EndpointStatus{
+			{State: admin.Up, Address: "127.0.0.11:40211", Up: true, Source: "gossip", Connections: 24, ConnectsTotal: 31},
+			{
+				State:   admin.Down,
 				Address: "127.0.0.12:46855", Ejected: true, Source: "gossip", ConnectsTotal: 19, FailuresTotal: 3, Reason: "connect failed: connection refused",
-			}},
+			},
 		},
 		providers: []admin.Endpoint{
-			{State: admin.Up, EndpointStatus: balancer.EndpointStatus{Address: "127.0.0.21:41413", Up: true}},
-			{State: admin.Down, EndpointStatus: balancer.EndpointStatus{Address: "127.0.0.22:45955", Reason: "not connected: connection refused"}},
+			{State: admin.Up, Address: "127.0.0.21:41413", Up: true},
+			{State: admin.Down, Address: "127.0.0.22:45955", Reason: "not connected: connection refused"},
 		},
 		members:  []gossip.Member{{Host: "edge", Addr: netip.MustParseAddrPort("127.0.0.1:35001"), Alive: true, Self: true}, {Host: "agent"}},
 		hookLoad: [2]hookLoad{{calls: 1209, perSecond: 147.4, clients: 48}, {calls: 575, clients: 0}},

@@ -159,10 +159,12 @@ func (h *Host) checkAddress(c *configs.Gossip, e endpoint, check configs.Active)
 
 // announcedProber returns the check of an announced endpoint, or nil if it has none.
 func announcedProber(a configs.Announcement, clientID string) balancer.Prober {
-	e := announce.Endpoint{Check: announce.Check{
-		Type: a.Check.Type, Path: a.Check.Path, Username: a.Check.Username, Password: a.Check.Password, Authorization: a.Check.Authorization,
-	}}
-	e.Facts = map[string]string{announce.FactSendProxy: a.SendProxy}
+	e := announce.Endpoint{
+		Check: announce.Check{
+			Type: a.Check.Type, Path: a.Check.Path, Username: a.Check.Username, Password: a.Check.Password, Authorization: a.Check.Authorization,
+		},
+		Facts: map[string]string{announce.FactSendProxy: a.SendProxy},
+	}
 	if a.Check.Port != 0 {
 		e.Check.Addr = fmt.Sprintf(":%d", a.Check.Port)
 	}

@@ -22,10 +22,10 @@ func withContainers(e Engine) (*configs.Config, *Host) {
 
 func TestAContainerThatCannotBeAnnouncedIsFound(t *testing.T) {
 	text := Examine(withContainers(engine(
-		docker.Surveyed{Container: docker.Container{Name: "good", Endpoints: []docker.Endpoint{{Service: "emqx", Addr: ":1883"}}}},
-		docker.Surveyed{Container: docker.Container{Name: "bad", Wrong: true, Reason: "label mqedge.port is missing"}},
-		docker.Surveyed{Container: docker.Container{Name: "stopped", Reason: "it has stopped"}},
-		docker.Surveyed{Container: docker.Container{Name: "odd", Warnings: []string{"label mqedge.wieght means nothing"}}},
+		docker.Surveyed{Name: "good", Endpoints: []docker.Endpoint{{Service: "emqx", Addr: ":1883"}}},
+		docker.Surveyed{Name: "bad", Wrong: true, Reason: "label mqedge.port is missing"},
+		docker.Surveyed{Name: "stopped", Reason: "it has stopped"},
+		docker.Surveyed{Name: "odd", Warnings: []string{"label mqedge.wieght means nothing"}},
 	))).Text(0)
 	for _, want := range []string{"warning  some containers have mqedge labels, but cannot be announced", "bad: label mqedge.port is missing", "note     some containers have mqedge labels that have no effect", "odd: label mqedge.wieght"} {
 		if !strings.Contains(text, want) {
@@ -57,12 +57,12 @@ func TestAnEngineThatTimesOutIsNotedWithoutADockerSection(t *testing.T) {
 
 // engine is one with these containers.
 func engine(containers ...docker.Surveyed) Engine {
-	return Engine{Survey: docker.Survey{Containers: containers}}
+	return Engine{Containers: containers}
 }
 
 // onHost is a container with the host's network that works and needs these ports.
 func onHost(name string, ports ...docker.Port) docker.Surveyed {
-	return docker.Surveyed{Container: docker.Container{Name: name, OnHost: true}, Labelled: true, Ports: ports, Running: true}
+	return docker.Surveyed{Name: name, OnHost: true, Labelled: true, Ports: ports, Running: true}
 }
 
 func port(at, from string) docker.Port {

@@ -25,9 +25,7 @@ func activeCheck(u upstream, e configs.Endpoint, d dial.Dialer, clientID string)
 		return nil
 	}
 	check := health.NewCheck(health.CheckOptions{
-		CheckSettings: health.CheckSettings{
-			Type: a.Type, Port: port, Path: a.Path, Username: a.Username, Password: a.Password, Authorization: a.Authorization,
-		},
+		Type: a.Type, Port: port, Path: a.Path, Username: a.Username, Password: a.Password, Authorization: a.Authorization,
 		ClientID: clientID, Mismatches: health.NewMismatches(u.name, log), Log: log,
 	})
 	check.Configure(d, nil)

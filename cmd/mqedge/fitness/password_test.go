@@ -45,7 +45,7 @@ func challengeWith(results string) (c admin.Challenge) {
 		node := maintenance.Endpoint{Upstream: "tcp", Node: fmt.Sprint("n", i+1)}
 		c.Endpoints = append(c.Endpoints, admin.ChallengedEndpoint{Endpoint: node, Targeted: i == 0, Result: probe.ChallengeResult(result)})
 	}
-	otherUpstream := admin.ChallengedEndpoint{Endpoint: maintenance.Endpoint{Upstream: "ws", Node: "n2"}, Result: probe.ChallengeRefused}
+	otherUpstream := admin.ChallengedEndpoint{Upstream: "ws", Node: "n2", Result: probe.ChallengeRefused}
 	c.Endpoints = append(c.Endpoints, otherUpstream)
 	return c
 }

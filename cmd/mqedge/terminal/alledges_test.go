@@ -15,7 +15,7 @@ import (
 func TestANarrowScreenKeepsTheEdgeOfEachRow(t *testing.T) {
 	const edge = "mqedge-7d9c6b5f4-x2x7q"
 	now, from := time.Now(), netip.MustParseAddrPort("198.51.100.200:50000")
-	end := device.Event{Kind: device.Ended, Time: now, Address: from.Addr(), Labels: device.Labels{Node: "emqx@10.0.0.11", Reason: "\x1b[2J"}}
+	end := device.Event{Kind: device.Ended, Time: now, Address: from.Addr(), Node: "emqx@10.0.0.11", Reason: "\x1b[2J"}
 	s := maintenance.NewDeviceSearch()
 	s.Add(maintenance.SearchedEdge{Edge: edge, State: maintenance.Complete}, &maintenance.Device{
 		Connections: []proxy.Connection{{ClientID: "dev-7", Client: from, Endpoint: "10.0.0.11:1883", Since: now, Version: "3.1.1"}},

@@ -15,7 +15,7 @@ func TestADevicesHistoryFitsInto80ColumnsAndExplainsARepeatedCauseOnce(t *testin
 	var h device.History
 	for range 3 {
 		h.Add("dev-7", device.End{
-			Labels: device.Labels{Node: "emqx@10.0.0.11"}, Time: noon, Address: netip.MustParseAddr("203.0.113.77"), KeepAlive: 60,
+			Node: "emqx@10.0.0.11", Time: noon, Address: netip.MustParseAddr("203.0.113.77"), KeepAlive: 60,
 			By: mqtt.Broker, Disconnect: mqtt.Disconnect{Sender: mqtt.Broker, Code: 0x95},
 		})
 	}
@@ -38,7 +38,7 @@ func TestADevicesHistoryKeepsTheWholeAddressIn80Columns(t *testing.T) {
 		for _, node := range []string{"node1", "emqx@emqx-0.emqx-headless.production.svc.cluster.local"} {
 			report := device.Report{Since: noon, Events: []device.Event{{
 				Kind: device.Ended, Time: noon, Address: netip.MustParseAddr(address), EndedBy: "broker", Silence: 450, KeepAlive: 300,
-				Labels: device.Labels{Node: node, Reason: "keepalive_timeout"},
+				Node: node, Reason: "keepalive_timeout",
 			}}}
 			var out strings.Builder
 			must.Succeed(t, RenderDeviceHistory(&out, &report, noon.Add(90*time.Minute), 80))

@@ -39,8 +39,8 @@ func TestRoutesSayWhyAMoveIsPaused(t *testing.T) {
 
 func TestTheResultOfADrainClaimsOnlyWhatWasReported(t *testing.T) {
 	type edges = []maintenance.EdgeProgress
-	done := maintenance.EdgeProgress{Report: maintenance.Report{State: maintenance.Complete}}
-	silent := maintenance.EdgeProgress{Report: maintenance.Report{State: maintenance.Silent}}
+	done := maintenance.EdgeProgress{State: maintenance.Complete}
+	silent := maintenance.EdgeProgress{State: maintenance.Silent}
 	away, stranded, opaque := done, done, done
 	away.Away, stranded.Stranded, opaque.Opaque = 1200, 1, 3
 	const back = "\nall moved clients with persistent sessions are back"
@@ -70,8 +70,8 @@ func TestTheResultOfADrainClaimsOnlyWhatWasReported(t *testing.T) {
 
 func TestTheResultOfADrainNamesEdgesThatCannotNoticeLostSessions(t *testing.T) {
 	got := Drained(maintenance.Progress{Edges: []maintenance.EdgeProgress{
-		{Edge: "new", Report: maintenance.Report{State: maintenance.Complete, Run: 1, NoticesLosses: true}},
-		{Edge: "old", Report: maintenance.Report{State: maintenance.Complete, Run: 2}},
+		{Edge: "new", State: maintenance.Complete, Run: 1, NoticesLosses: true},
+		{Edge: "old", State: maintenance.Complete, Run: 2},
 	}}, maintenance.Gains{})
 	if !strings.Contains(got, "too old to notice a client that is back without its session: old\n") {
 		t.Error(got)

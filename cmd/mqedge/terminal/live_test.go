@@ -60,7 +60,7 @@ func TestClientsThatConnectedBeforeLiveMoveWasSetAreExplained(t *testing.T) {
 			t.Errorf("with the gains %+v, got\n%s", gains, got)
 		}
 	}
-	edge := maintenance.EdgeProgress{Report: maintenance.Report{Evicted: clients}}
+	edge := maintenance.EdgeProgress{Evicted: clients}
 	if got := Drained(maintenance.Progress{Edges: []maintenance.EdgeProgress{edge}}, maintenance.Gains{AfterReconnect: 5}); !strings.Contains(got, earlier) {
 		t.Errorf("after a drain, got\n%s", got)
 	}
@@ -76,7 +76,7 @@ func TestADryRunNamesTheEdgesThatItCouldNotAsk(t *testing.T) {
 }
 
 func TestAFinishedDrainSaysHowManyClientsMovedLive(t *testing.T) {
-	edge := maintenance.EdgeProgress{Report: maintenance.Report{Evicted: maintenance.Clients{Live: 4, Reconnect: 1, Reasons: map[string]int{"topic_aliases": 1}}}}
+	edge := maintenance.EdgeProgress{Evicted: maintenance.Clients{Live: 4, Reconnect: 1, Reasons: map[string]int{"topic_aliases": 1}}}
 	if got := Drained(maintenance.Progress{Edges: []maintenance.EdgeProgress{edge, edge}}, maintenance.Gains{}); !strings.Contains(got, "\n8 clients moved live; 2 had to reconnect (2 topic aliases)\n") {
 		t.Errorf("got\n%s", got)
 	}

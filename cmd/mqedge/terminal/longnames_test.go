@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
@@ -16,7 +15,7 @@ func TestStatusShowsTheWholeNameOfANodeOfAnyLength(t *testing.T) {
 			node := "<" + strings.Repeat("n", length) + ">"
 			u := admin.Upstream{Name: "emqx"}
 			for _, address := range addresses {
-				u.Endpoints = append(u.Endpoints, admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: address, Node: node}, State: admin.Up})
+				u.Endpoints = append(u.Endpoints, admin.Endpoint{Address: address, Node: node, State: admin.Up})
 			}
 			var text strings.Builder
 			must.Succeed(t, Render(&text, admin.Status{Upstreams: []admin.Upstream{u}}, 80))

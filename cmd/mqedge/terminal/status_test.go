@@ -13,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
@@ -41,21 +40,19 @@ func exampleStatus() admin.Status {
 			{
 				Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true,
 				Accepts: []string{"legacy algorithms and certificates"},
-				Stats: proxy.Stats{
-					Active: 48210, Accepted: 1903112, Refused: map[string]uint64{"rate": 7, "tls_failed": 120, "denied": 0}, BytesIn: 3 << 30, BytesOut: 717 << 20,
-					LastRefusal: "tls_failed: remote error: tls: unknown certificate authority",
-					Routes: []proxy.RouteStats{
-						{Name: "client_id gw-*", Share: 100, Upstream: "gateways", Clients: 12, Connections: 3},
-						{Name: "share", Share: 2.5, Upstream: "emqx-new", Clients: 1200, Connections: 705},
-						{Share: 100, Clients: 1901900},
-					},
+				Active:  48210, Accepted: 1903112, Refused: map[string]uint64{"rate": 7, "tls_failed": 120, "denied": 0}, BytesIn: 3 << 30, BytesOut: 717 << 20,
+				LastRefusal: "tls_failed: remote error: tls: unknown certificate authority",
+				Routes: []proxy.RouteStats{
+					{Name: "client_id gw-*", Share: 100, Upstream: "gateways", Clients: 12, Connections: 3},
+					{Name: "share", Share: 2.5, Upstream: "emqx-new", Clients: 1200, Connections: 705},
+					{Share: 100, Clients: 1901900},
 				},
 				Shares: &maintenance.Shares{
 					ByHand:   []maintenance.ByHand{{Route: "share", Upstream: "emqx-new", InFile: 1, By: "by hand on edge-2", Since: noon.Add(-5 * time.Minute)}},
 					Eviction: &maintenance.ShareEviction{Clients: 1500, Evicted: 700, Began: noon.Add(-5 * time.Minute), Over: 600},
 				},
 			},
-			{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", Stats: proxy.Stats{BytesIn: 900, BytesOut: 2048}},
+			{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", BytesIn: 900, BytesOut: 2048},
 		},
 		Upstreams: []admin.Upstream{
 			{Name: "emqx", Endpoints: admintest.Endpoints([]balancer.EndpointStatus{
@@ -71,20 +68,18 @@ func exampleStatus() admin.Status {
 			{Name: "hooks", Accepts: []string{"legacy algorithms and certificates"}},
 		},
 		Certificates: []admin.Certificate{
-			{CertificateStatus: certs.CertificateStatus{
-				CertFile: "/etc/mqedge/tls/edge.pem", Names: []string{"edge.example.com", "*.example.com"}, NotAfter: noon.Add(41 * 24 * time.Hour),
-			}},
 			{
-				CertificateStatus: certs.CertificateStatus{
-					CertFile: "/etc/mqedge/tls/a-folder-with-a-very-long-name/and-another-one/old.pem", Names: []string{"old.example.com"}, NotAfter: noon.Add(30 * time.Hour),
-				},
+				CertFile: "/etc/mqedge/tls/edge.pem", Names: []string{"edge.example.com", "*.example.com"}, NotAfter: noon.Add(41 * 24 * time.Hour),
+			},
+			{
+				CertFile: "/etc/mqedge/tls/a-folder-with-a-very-long-name/and-another-one/old.pem", Names: []string{"old.example.com"}, NotAfter: noon.Add(30 * time.Hour),
 				Error: "key.pem: permission denied; the certificate loaded before stays in use",
 			},
 			{
-				CertificateStatus: certs.CertificateStatus{CertFile: "acme.pem", NotAfter: noon.Add(90 * 24 * time.Hour)},
-				ACME:              &acme.Status{RenewAt: noon.Add(60 * 24 * time.Hour)},
+				CertFile: "acme.pem", NotAfter: noon.Add(90 * 24 * time.Hour),
+				ACME: &acme.Status{RenewAt: noon.Add(60 * 24 * time.Hour)},
 			},
-			{CertificateStatus: certs.CertificateStatus{CertFile: "gone.pem", NotAfter: noon.Add(-time.Hour)}},
+			{CertFile: "gone.pem", NotAfter: noon.Add(-time.Hour)},
 		},
 	}
 }
@@ -235,10 +230,11 @@ func TestStatusDoesNotShortenTheNameOfAnEndpoint(t *testing.T) {
 }
 
 func TestTheStatusShowsProblemsAndEveryKindOfRefusal(t *testing.T) {
-	s := admin.Status{Problems: []string{"the access log cannot be written"}, Listeners: []admin.Listener{{Name: "front", Stats: proxy.Stats{
+	s := admin.Status{Problems: []string{"the access log cannot be written"}, Listeners: []admin.Listener{{
+		Name:    "front",
 		Refused: map[string]uint64{"upstream_declined": 20}, Declined: map[string]uint64{"not authorized": 20},
 		RefusedRequests: map[string]uint64{"no_route": 3}, Requests: map[string]uint64{"5xx": 4}, ClosedEarly: 5,
-	}}}}
+	}}}
 	var got strings.Builder
 	if err := Render(&got, s, 1000); err != nil {
 		t.Fatal(err)

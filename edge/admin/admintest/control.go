@@ -148,7 +148,7 @@ func (s control) Block(id string, lasts time.Duration, local bool) (admin.Blocki
 	s.record("block", admin.Drain{Local: local}, id, lasts.String())
 	b := admin.Block{ClientID: id, Until: time.Now().Add(lasts), By: host, Local: local}
 	s.Locked(func() { s.Blocks = append(s.Blocks, b) })
-	return admin.Blocking{Outcome: maintenance.Outcome{Unsaved: s.Unsaved}, Ban: b, Kicked: s.disconnect(id)}, nil
+	return admin.Blocking{Unsaved: s.Unsaved, Ban: b, Kicked: s.disconnect(id)}, nil
 }
 
 func (s control) KickGroup(_ context.Context, f group.Filter, o admin.KickOptions) (k admin.Kicking, _ error) {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
@@ -31,15 +30,13 @@ func BusyAt(now time.Time) *Scene {
 	s.Now.Listeners = []admin.Listener{
 		{
 			Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true, Upstream: "emqx", MaxConnections: 100_000,
-			Stats: proxy.Stats{
-				Active: 48210, Accepted: 1903112, Refused: map[string]uint64{"tls_failed": 120, "connect_rate": 7}, BytesIn: 3 << 30, BytesOut: 717 << 20,
-				LastRefusal: "tls_failed: remote error: tls: unknown certificate authority",
-				TLSVersions: map[string]int{"1.3": 40_112, "1.2": 8097, "1.0": 1}, MQTTVersions: map[string]int{"5": 30_200, "3.1.1": 18_010},
-				TLSCiphers: map[string]int{"TLS_AES_128_GCM_SHA256": 40_112}, Protocols: map[string]int{"mqtt": 48_210},
-			},
+			Active: 48210, Accepted: 1903112, Refused: map[string]uint64{"tls_failed": 120, "connect_rate": 7}, BytesIn: 3 << 30, BytesOut: 717 << 20,
+			LastRefusal: "tls_failed: remote error: tls: unknown certificate authority",
+			TLSVersions: map[string]int{"1.3": 40_112, "1.2": 8097, "1.0": 1}, MQTTVersions: map[string]int{"5": 30_200, "3.1.1": 18_010},
+			TLSCiphers: map[string]int{"TLS_AES_128_GCM_SHA256": 40_112}, Protocols: map[string]int{"mqtt": 48_210},
 		},
-		{Name: "wss", Addresses: []string{"0.0.0.0:8084"}, Protocol: "mqtt_ws", TLS: true, Upstream: "emqx", Stats: proxy.Stats{Active: 3121, Accepted: 90231, Refused: map[string]uint64{}}},
-		{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", Upstream: "hooks", Stats: proxy.Stats{Active: 4, ActiveGRPC: 4, Accepted: 12, Refused: map[string]uint64{}}},
+		{Name: "wss", Addresses: []string{"0.0.0.0:8084"}, Protocol: "mqtt_ws", TLS: true, Upstream: "emqx", Active: 3121, Accepted: 90231, Refused: map[string]uint64{}},
+		{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", Upstream: "hooks", Active: 4, ActiveGRPC: 4, Accepted: 12, Refused: map[string]uint64{}},
 	}
 	s.Now.Upstreams = []admin.Upstream{
 		{Name: "emqx", Protocol: "mqtt", Endpoints: Endpoints([]balancer.EndpointStatus{
@@ -54,13 +51,13 @@ func BusyAt(now time.Time) *Scene {
 			{Address: "[2001:db8::16]:1883", Weight: 1, Source: "dns", DownSince: now.Add(-12 * time.Minute), Reason: "check failed: no answer within 2s (3 of 3)"},
 		})},
 		{Name: "hooks", Protocol: "grpc", Rebalances: true, Endpoints: []admin.Endpoint{
-			{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.21:9000", Weight: 1, Source: "static", Up: true}, Provider: &exhook.ProviderStatus{
+			{Address: "10.0.0.21:9000", Weight: 1, Source: "static", Up: true, Provider: &exhook.ProviderStatus{
 				Connected: true, Loaded: true, Nodes: []string{"emqx@10.0.0.11", "emqx@10.0.0.12"},
 				Hooks: []string{"emqx.exhook.v3 client.authenticate", "emqx.exhook.v3 message.publish (#)"}, InFlight: 3, Calls: 120031, Failures: 2, Seconds: 0.0013,
 			}},
 			{
-				EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.22:9000", Weight: 1, Source: "static", Reason: "not connected: connection refused, next try in 2s"},
-				Provider:       &exhook.ProviderStatus{Calls: 100, Failures: 9},
+				Address: "10.0.0.22:9000", Weight: 1, Source: "static", Reason: "not connected: connection refused, next try in 2s",
+				Provider: &exhook.ProviderStatus{Calls: 100, Failures: 9},
 			},
 		}, ExHook: &exhook.Status{
 			Nodes: []exhook.NodeStatus{{Node: "emqx@10.0.0.11", Version: "5.8.9", Protocol: "emqx.exhook.v3", Calls: 80120}, {Node: "emqx@10.0.0.12", Version: "5.8.9", Protocol: "emqx.exhook.v3", CalledAs: "emqx.exhook.v2", Calls: 39911}},
@@ -79,14 +76,12 @@ func BusyAt(now time.Time) *Scene {
 	}
 	s.Now.Certificates = []admin.Certificate{
 		{
-			CertificateStatus: certs.CertificateStatus{
-				CertFile: "/etc/mqedge/tls/edge.pem", Names: []string{"edge.example.com", "*.example.com"}, NotAfter: now.Add(61*24*time.Hour + time.Hour),
-			},
+			CertFile: "/etc/mqedge/tls/edge.pem", Names: []string{"edge.example.com", "*.example.com"}, NotAfter: now.Add(61*24*time.Hour + time.Hour),
 			Listeners: []string{"mqtts", "wss"},
 		},
 		{
-			CertificateStatus: certs.CertificateStatus{CertFile: "/etc/mqedge/tls/old.pem", Names: []string{"old.example.com"}, NotAfter: now.Add(9*24*time.Hour + time.Hour)},
-			Listeners:         []string{"mqtts"}, Error: "key.pem: permission denied; the certificate loaded before stays in use",
+			CertFile: "/etc/mqedge/tls/old.pem", Names: []string{"old.example.com"}, NotAfter: now.Add(9*24*time.Hour + time.Hour),
+			Listeners: []string{"mqtts"}, Error: "key.pem: permission denied; the certificate loaded before stays in use",
 		},
 	}
 	s.Samples, s.Periods = history(now, 2, wave), day(now)
@@ -124,9 +119,9 @@ func Many(n int) *Scene {
 	s := Busy()
 	u := admin.Upstream{Name: "many", Protocol: "mqtt"}
 	for i := range n {
-		e := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{
+		e := admin.Endpoint{
 			Address: fmt.Sprintf("10.1.%d.%d:1883", i/200, i%200), Weight: 1, Source: "dns", Up: i%10 != 0, Connections: int64(i), ConnectsTotal: uint64(i),
-		}}
+		}
 		if !e.Up {
 			e.Reason = "check failed: connection refused (3 of 3)"
 		}
@@ -143,9 +138,9 @@ func Nodes(now time.Time, nodes, ports, dead int) *Scene {
 	s.Now.Attention, s.Now.Drains.Drained = []admin.Problem{}, nil
 	for port := range ports {
 		for n := 1; n <= nodes; n++ {
-			e := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{
+			e := admin.Endpoint{
 				Address: fmt.Sprintf("10.0.0.%d:%d", n, 1883+port), Node: fmt.Sprint("node", n), Weight: 1, Source: "static", Up: true, Connections: 100, ConnectsTotal: 120,
-			}}
+			}
 			if n > nodes-dead {
 				e.Up, e.Connections, e.DownSince, e.Cause = false, 0, now.Add(-time.Minute), "connect failed: connection refused"
 				e.Reason = fmt.Sprintf("%s, next try in %ds", e.Cause, 1+(n+port)%9)
@@ -221,7 +216,7 @@ func UnderMaintenance() *Scene {
 		e.Absent = "withdrawn by its host"
 	})
 	absent := withStates([]admin.Endpoint{
-		{EndpointStatus: balancer.EndpointStatus{Address: "10.0.1.1:1883", Connections: 77}, Absent: "its upstream was removed"},
+		{Address: "10.0.1.1:1883", Connections: 77, Absent: "its upstream was removed"},
 	})
 	s.Now.Upstreams = append(s.Now.Upstreams, admin.Upstream{Name: "old", Protocol: "mqtt", Removed: true, Endpoints: absent})
 	s.Now.Drains.Drained = append(s.Now.Drains.Drained, admin.DrainedEndpoint{Upstream: "emqx", Endpoint: "10.0.0.19:1883", Name: "node9", Reason: "drained by hand", Gone: true})

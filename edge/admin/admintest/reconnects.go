@@ -14,9 +14,7 @@ func (s *Scene) Fight(clientID string, until time.Time, addresses ...string) {
 	for i := range connections {
 		end := until.Add(time.Duration(i+1-connections) * every)
 		s.Reconnects.Ended("emqx", clientID, reconnect.Connection{
-			Origin: reconnect.Origin{
-				Address: netip.MustParseAddr(addresses[i%len(addresses)]), Listener: "mqtts", Username: "sensor", Version: "5", KeepAlive: 60,
-			},
+			Address: netip.MustParseAddr(addresses[i%len(addresses)]), Listener: "mqtts", Username: "sensor", Version: "5", KeepAlive: 60,
 			Start: end.Add(-every - 5*time.Millisecond), End: end, ByBroker: true, Node: "node" + strconv.Itoa(1+i%2),
 		})
 	}

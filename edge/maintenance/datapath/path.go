@@ -227,7 +227,7 @@ func (p *Path) configureListener(name string, l Listener, shares []route.Share) 
 // setDrains tells a pool which of its endpoints are drained, including those that it gets later.
 func setDrains(pool *balancer.Pool, drains *intent.Drains) {
 	pool.SetDrains(func(address, name, node string) (string, bool) {
-		d, drained := drains.Of(intent.Subject{Place: intent.Place{Upstream: pool.Name(), Address: address}, Name: name, Node: node})
+		d, drained := drains.Of(intent.Subject{Upstream: pool.Name(), Address: address, Name: name, Node: node})
 		return d.Reason, drained
 	})
 }

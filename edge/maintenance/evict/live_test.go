@@ -66,7 +66,7 @@ func TestADrainMovesClientsLiveEvenlyAndClosesTheOthers(t *testing.T) {
 }
 
 func TestSomeEvictionsAreNeverLive(t *testing.T) {
-	down := intent.EndpointState{Place: intent.Place{Upstream: "emqx", Address: "a:1"}, Connections: 1, Down: true, Drain: &intent.Drain{}}
+	down := intent.EndpointState{Upstream: "emqx", Address: "a:1", Connections: 1, Down: true, Drain: &intent.Drain{}}
 	for name, prepare := range map[string]func(*rig, *conn){
 		"without move: live":  func(r *rig, _ *conn) { r.moveLive = false },
 		"from a dead node":    func(r *rig, _ *conn) { r.goals = Goals(&intent.State{Endpoints: []intent.EndpointState{down}}, 0) },

@@ -125,7 +125,7 @@ func TestAPauseForLostSessionsSurvivesARenameAndAnUpgradeAndMakesFewTrials(t *te
 		c.destination = "renamed"
 	}
 	r.goals[0].Cluster = clusterOf(
-		&intent.State{Endpoints: []intent.EndpointState{{Place: intent.Place{Upstream: "renamed", Address: "a:1"}}}},
+		&intent.State{Endpoints: []intent.EndpointState{{Upstream: "renamed", Address: "a:1"}}},
 		intent.EndpointState{Place: r.goals[0].Place, Removed: true})
 	r.Reconciler = New(r, handOver(t, r.tracker, r.now), r.random)
 	r.runReturning(5*time.Minute, "b:1", served.Missing)

@@ -156,7 +156,7 @@ func (t *Tracker) Watch(places []Watched, now time.Time) {
 // addWatched adds an endpoint with its counts, which it creates if they are nil. t.mu is held.
 func (t *Tracker) addWatched(p Watched, counts *endpointCounts) *endpointCounts {
 	if counts == nil {
-		counts = &endpointCounts{Count: Count{Watched: p}}
+		counts = &endpointCounts{Watched: p}
 	}
 	if t.watched == nil {
 		t.watched = make(map[intent.Place]*endpointCounts)

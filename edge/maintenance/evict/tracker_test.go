@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -17,7 +16,7 @@ func drainSessions(t *testing.T) *rig {
 	for _, c := range r.connect("a:1", 4)[:3] {
 		c.info.Persistent = true
 	}
-	r.tracker.Watch([]Watched{{Place: intent.Place{Upstream: "emqx", Address: "a:1"}}}, r.now)
+	r.tracker.Watch([]Watched{{Upstream: "emqx", Address: "a:1"}}, r.now)
 	r.goals = []Goal{drainOf("a:1", 0)}
 	r.run(time.Second)
 	return r
@@ -54,7 +53,7 @@ func TestClientsMayArriveDuringALongSweep(t *testing.T) {
 	const clients = 8 * sweepBatch
 	var tracker Tracker
 	now := time.Now()
-	kept, dropped := Watched{Place: intent.Place{Address: "a:1"}}, Watched{Place: intent.Place{Address: "b:1"}}
+	kept, dropped := Watched{Address: "a:1"}, Watched{Address: "b:1"}
 	tracker.Watch([]Watched{kept, dropped}, now)
 	for key := range uint64(clients) {
 		tracker.trackClose(&served.Info{Key: key, Endpoint: []string{"a:1", "b:1"}[key%2], Persistent: true, Since: now}, nil, now)
@@ -106,7 +105,7 @@ func TestALaterDrainDoesNotInheritTheClosedConnections(t *testing.T) {
 
 func TestTheNextProcessKeepsTheCountsOfADrain(t *testing.T) {
 	var before Tracker
-	now, from := time.Now(), Watched{Place: intent.Place{Upstream: "emqx", Address: "a:1"}, Name: "node1"}
+	now, from := time.Now(), Watched{Upstream: "emqx", Address: "a:1", Name: "node1"}
 	before.Watch([]Watched{from}, now)
 	before.trackClose(&served.Info{Key: 1, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, now)
 	before.trackClose(&served.Info{Key: 2, Upstream: "emqx", Endpoint: "a:1", Opaque: true}, nil, now)

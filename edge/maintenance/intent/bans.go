@@ -117,7 +117,7 @@ func hashKey(text string) string {
 func banRecord(f group.Filter, until time.Time, local, pinned bool) records.Record {
 	kind, key := banKey(f)
 	value := banValue{
-		ID: []byte(f.ClientID), Prefix: []byte(f.ClientIDPrefix), Username: []byte(f.Username), Network: f.Network, pin: pin{Pinned: pinned},
+		ID: []byte(f.ClientID), Prefix: []byte(f.ClientIDPrefix), Username: []byte(f.Username), Network: f.Network, Pinned: pinned,
 	}
 	return records.Record{Kind: kind, Key: key, Local: local, Value: encode(value), Until: until}
 }

@@ -127,7 +127,7 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 		restore(deletion(KindDrain, exemption.Key(), localRecord, now.Add(drainTTL)), exemption.Stamp+1, keepStamp, "")
 	}
 	for _, d := range h.Drains {
-		v := drainValue{Keep: d.Keep, pin: pin{Pinned: !d.Shared}}
+		v := drainValue{Keep: d.Keep, Pinned: !d.Shared}
 		if d.HasOver {
 			v.Over = d.Over.String()
 		}
@@ -136,7 +136,7 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 		restore(r, d.Stamp, d.Shared, owner)
 	}
 	for _, sh := range h.Shares {
-		v := shareValue{Share: &sh.Size, File: sh.InFile, Since: sh.Since.Unix(), pin: pin{Pinned: !sh.Shared}}
+		v := shareValue{Share: &sh.Size, File: sh.InFile, Since: sh.Since.Unix(), Pinned: !sh.Shared}
 		r := records.Record{Kind: KindShare, Key: sh.Key(), Value: encode(v), Until: now.Add(shareTTL)}
 		owner := strings.TrimPrefix(sh.By, "by hand on ")
 		restore(r, sh.Stamp, sh.Shared, owner)

@@ -17,11 +17,11 @@ type edge struct {
 
 // newEdge returns an edge that shares drains. Its upstream emqx has a and b, and its listener front has a share of 0 % for the upstream new.
 func newEdge(t testing.TB, name string) *edge {
-	e := &edge{t: t, Book: Book{Store: records.New(name + "~1"), Now: time.Unix(1_800_000_000, 0), View: View{
+	e := &edge{t: t, Store: records.New(name + "~1"), Now: time.Unix(1_800_000_000, 0), View: View{
 		Member: true, Shared: true, Over: time.Minute,
 		Upstreams: []Upstream{upstream("emqx", "a:1", "b:1"), upstream("new", "n:1")},
 		Listeners: []Listener{{Name: "front", Addresses: []string{":1883"}, Routes: []ShareRoute{{Upstream: "new", Settable: true}}}},
-	}}}
+	}}
 	e.IsRunning = func(member string) bool { return !slices.Contains(e.gone, member) }
 	e.reload()
 	return e

@@ -35,7 +35,7 @@ type Socket struct {
 
 // New returns an empty state for a process of this version. The caller must call [State.Close].
 func New(version string) *State {
-	return &State{header: header{Format: format, Version: version}}
+	return &State{Format: format, Version: version}
 }
 
 // Decode returns the state that the previous process has encoded. The caller keeps the ownership of the files.

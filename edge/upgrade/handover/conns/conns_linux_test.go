@@ -38,7 +38,7 @@ func newProcess(t testing.TB, echo string) *process {
 	p := &process{pool: balancer.New("up", balancer.Options{Policy: balancer.RoundRobin})}
 	p.pool.Update([]balancer.Endpoint{{Addr: echo}})
 	p.listener = proxy.NewListener("in", r, proxy.NewMetrics(func() []*proxy.Listener { return []*proxy.Listener{p.listener} }), quiet, &proxy.Settings{
-		Protocol: proxy.TCP, Policy: proxy.Policy{Route: proxy.Route{Upstream: p.pool, Dialer: dial.Dialer{Timeout: patience}}}, IdleTimeout: patience,
+		Protocol: proxy.TCP, Route: proxy.Route{Upstream: p.pool, Dialer: dial.Dialer{Timeout: patience}}, IdleTimeout: patience,
 	})
 	s, err := proxy.Bind("127.0.0.1:0", r, relay.TCP{}, quiet)
 	must.Succeed(t, err)
