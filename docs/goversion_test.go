@@ -28,3 +28,18 @@ func TestModulesAndPagesStateTheSameMinimumGoVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestModulesAndTheInstallPageNameTheSameToolchain(t *testing.T) {
+	directive := regexp.MustCompile(`(?m)^toolchain go(\S+)$`)
+	want := directive.FindStringSubmatch(read(t, "../go.mod"))[1]
+	for file, pattern := range map[string]*regexp.Regexp{
+		"../certs/acme/pebble/program/go.mod": directive,
+		"../deploy/release/go.mod":            directive,
+		"../deploy/validate/go.mod":           directive,
+		"start/install.md":                    regexp.MustCompile(`downloads Go (\S+)`),
+	} {
+		if match := pattern.FindStringSubmatch(read(t, file)); match == nil || match[1] != want {
+			t.Errorf("%s names the toolchain %q, but go.mod names %s", file, match, want)
+		}
+	}
+}
