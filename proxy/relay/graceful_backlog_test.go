@@ -19,6 +19,9 @@ func floodPackets() []byte { return bytes.Repeat([]byte(publish(0, string(make([
 
 // flood makes from send floodPackets without end. Once the pair holds a backlog, it returns how much the pair has taken
 // from the client.
+//
+// The backlog may still be sent when the pair ends, although the peer reads nothing. Linux wakes a blocked writer only when a third of the
+// socket's buffer is free, so the relay's last write often finds space.
 func (g *rig) flood(t *testing.T, from net.Conn) (taken uint64) {
 	t.Helper()
 	go func() {
