@@ -20,8 +20,8 @@ func floodPackets() []byte { return bytes.Repeat([]byte(publish(0, string(make([
 // flood makes from send floodPackets without end. Once the pair holds a backlog, it returns how much the pair has taken
 // from the client.
 //
-// The backlog may still be sent when the pair ends, although the peer reads nothing. Linux wakes a blocked writer only when a third of the
-// socket's buffer is free, so the relay's last write often finds space.
+// The backlog may still be sent when the pair ends, although the peer reads nothing: the portable relay tries one more write at its
+// deadline. That write often finds space, because Linux wakes a blocked writer only when a third of the socket's buffer is free.
 func (g *rig) flood(t *testing.T, from net.Conn) (taken uint64) {
 	t.Helper()
 	go func() {
@@ -67,12 +67,20 @@ func TestAPeerThatMissesBytesIsReset(t *testing.T) {
 					g.flood(t, from)
 					end(g.pair)
 					res := g.wait(t)
-					if res.ToUpstream == res.FromClient && res.ToClient >= res.FromUpstream {
-						return // the kernel has made room for the backlog
+					taken := res.FromClient
+					if stalled == "client" {
+						taken = res.FromUpstream
 					}
 					to.SetReadDeadline(time.Now().Add(patience))
-					if n, err := io.Copy(io.Discard, to); !errors.Is(err, syscall.ECONNRESET) {
+					n, err := io.Copy(io.Discard, to)
+					missedBytes := uint64(n) < taken
+					if missedBytes && !errors.Is(err, syscall.ECONNRESET) {
 						t.Errorf("the %s got %d bytes and then %v, want a reset; result %+v", stalled, n, err, res)
+					}
+					// The client's count is not checked, because the client is also reset if only the final packet or close_notify does not fit.
+					endpointMissedBytes := stalled == "endpoint" && missedBytes
+					if endpointMissedBytes && res.ToUpstream >= taken {
+						t.Errorf("the endpoint got %d bytes, but all %d were counted as sent", n, taken)
 					}
 				})
 			}
