@@ -74,7 +74,8 @@ func TestAPeerThatMissesBytesIsReset(t *testing.T) {
 					to.SetReadDeadline(time.Now().Add(patience))
 					n, err := io.Copy(io.Discard, to)
 					missedBytes := uint64(n) < taken
-					if missedBytes && !errors.Is(err, syscall.ECONNRESET) {
+					countedAsUnsent := res.ToUpstream != res.FromClient || res.ToClient < res.FromUpstream
+					if (missedBytes || countedAsUnsent) && !errors.Is(err, syscall.ECONNRESET) {
 						t.Errorf("the %s got %d bytes and then %v, want a reset; result %+v", stalled, n, err, res)
 					}
 					// The client's count is not checked, because the client is also reset if only the final packet or close_notify does not fit.
