@@ -33,7 +33,7 @@ var ErrUnknownPath = errors.New("it is too old for this request")
 type Client struct {
 	// Token is sent with every request when it is not empty.
 	Token string
-	// Timeout limits each request other than a reload.
+	// Timeout limits each connection attempt, and each request that only reads. Commands and slow requests may take longer.
 	Timeout time.Duration
 
 	addr string
@@ -186,7 +186,8 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 		r.Header.Set("Authorization", "Bearer "+c.Token)
 	}
 	// This transport ignores HTTP_PROXY, and leaves no idle connection open.
-	client := http.Client{Timeout: c.Timeout, Transport: &http.Transport{DisableKeepAlives: true, DialContext: resolve.Dialer{Timeout: c.Timeout}.DialContext}}
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: resolve.Dialer{Timeout: c.Timeout}.DialContext}
+	client := http.Client{Timeout: c.requestTimeout(method), Transport: transport}
 	resp, err := client.Do(r)
 	if err != nil {
 		return response{}, c.transportError(err)
@@ -200,6 +201,15 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 		return response{}, fmt.Errorf("the response of %s exceeds %d MiB: use a filter or a lower limit", c.addr, maxResponseBytes>>20)
 	}
 	return response{status: resp.StatusCode, header: resp.Header, body: body}, nil
+}
+
+// requestTimeout gives commands more time than requests that only read. The edge responds to a command such as drain only after it has
+// written the state file, which takes many seconds on a busy disk.
+func (c *Client) requestTimeout(method string) time.Duration {
+	if method == http.MethodGet {
+		return c.Timeout
+	}
+	return max(c.Timeout, slowTimeout)
 }
 
 func (c *Client) transportError(err error) error {

@@ -9,11 +9,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/internal/test/testport"
+	"github.com/mqedge/mqedge/internal/test/testwait"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 func TestTheClientReadsWhatTheServerSays(t *testing.T) {
@@ -97,6 +101,39 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhatToCheck(t *testing.T) {
 			t.Errorf("%s\n got %v\nwant %s", test.addr, err, test.want)
 		}
 	}
+}
+
+// The server stands in for an edge whose disk stalls. It responds to the commands only after a later status request has timed out.
+func TestACommandWaitsLongerThanAStatusRequest(t *testing.T) {
+	t.Parallel()
+	var received atomic.Int32
+	stalled, endStall := context.WithCancel(t.Context())
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		received.Add(1)
+		<-stalled.Done()
+		writeJSON(w, http.StatusOK, struct{}{})
+	}))
+	defer s.Close()
+	defer endStall()
+	c := NewClient(s.Listener.Addr().String())
+
+	var commands sync.WaitGroup
+	commands.Go(func() {
+		if _, err := c.Drain(t.Context(), intent.Target{Host: "10.0.0.1"}, Drain{}); err != nil {
+			t.Errorf("the drain has failed: %v", err)
+		}
+	})
+	commands.Go(func() {
+		if err := c.Unblock(t.Context(), group.Filter{ClientID: "dev-7"}); err != nil {
+			t.Errorf("the unblock has failed: %v", err)
+		}
+	})
+	testwait.Until(t, "the server has both commands", func() bool { return received.Load() == 2 })
+	if _, err := c.Status(t.Context()); err == nil || !strings.Contains(err.Error(), "timed out") {
+		t.Errorf("the status request has returned %v, want a timeout", err)
+	}
+	endStall()
+	commands.Wait()
 }
 
 func TestTheBindOfAServerIsAnAddressForAClient(t *testing.T) {
