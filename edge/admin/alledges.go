@@ -43,7 +43,6 @@ func parseDeviceSearch(q url.Values) (clientID string, limit int, err error) {
 // FindDevice requests what all edges know about a client id, with up to limit connections. The error is [ErrUnknownPath] if the server is
 // too old to ask other edges.
 func (c *Client) FindDevice(ctx context.Context, clientID string, limit int) (DeviceSearch, error) {
-	slow := *c
-	slow.Timeout = max(c.Timeout, slowTimeout)
-	return request[DeviceSearch](ctx, &slow, http.MethodGet, allEdgesPath+"?"+withLimit(url.Values{"client_id": {clientID}}, limit))
+	query := withLimit(url.Values{"client_id": {clientID}}, limit)
+	return request[DeviceSearch](ctx, c.withSlowTimeout(), http.MethodGet, allEdgesPath+"?"+query)
 }

@@ -34,7 +34,5 @@ func (s *Server) challenge(w http.ResponseWriter, r *http.Request) {
 
 // Challenge makes the edge log in at a target with a wrong password. The error is [ErrUnknownPath] for a server that is too old for that.
 func (c *Client) Challenge(ctx context.Context, t intent.Target) (Challenge, error) {
-	slow := *c // A login may wait for a hook server, first at the target and then at the other endpoints.
-	slow.Timeout = max(c.Timeout, slowTimeout)
-	return request[Challenge](ctx, &slow, http.MethodPost, pathOf(t)+"/challenge")
+	return request[Challenge](ctx, c, http.MethodPost, pathOf(t)+"/challenge")
 }

@@ -33,7 +33,7 @@ var ErrUnknownPath = errors.New("it is too old for this request")
 type Client struct {
 	// Token is sent with every request when it is not empty.
 	Token string
-	// Timeout limits each connection attempt, and each request that only reads. Commands and slow requests may take longer.
+	// Timeout limits each connection attempt and most GET requests. All other requests get at least slowTimeout.
 	Timeout time.Duration
 
 	addr string
@@ -190,12 +190,12 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 	client := http.Client{Timeout: c.requestTimeout(method), Transport: transport}
 	resp, err := client.Do(r)
 	if err != nil {
-		return response{}, c.transportError(err)
+		return response{}, c.transportError(method, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
 	if err != nil {
-		return response{}, c.transportError(err)
+		return response{}, c.transportError(method, err)
 	}
 	if len(body) > maxResponseBytes {
 		return response{}, fmt.Errorf("the response of %s exceeds %d MiB: use a filter or a lower limit", c.addr, maxResponseBytes>>20)
@@ -204,7 +204,7 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 }
 
 // requestTimeout gives commands more time than requests that only read. The edge responds to a command such as drain only after it has
-// written the state file, which takes many seconds on a busy disk.
+// written the state file, which can take many seconds on a busy disk. The logins of a challenge may wait for a hook server.
 func (c *Client) requestTimeout(method string) time.Duration {
 	if method == http.MethodGet {
 		return c.Timeout
@@ -212,7 +212,8 @@ func (c *Client) requestTimeout(method string) time.Duration {
 	return max(c.Timeout, slowTimeout)
 }
 
-func (c *Client) transportError(err error) error {
+func (c *Client) transportError(method string, err error) error {
+	remedy := "is mqedge running, and is this its admin.bind address?"
 	var errno syscall.Errno
 	var timeout net.Error
 	var urlErr *url.Error
@@ -222,11 +223,20 @@ func (c *Client) transportError(err error) error {
 	case errors.As(err, &errno):
 		err = errno
 	case errors.As(err, &timeout) && timeout.Timeout():
+		if method != http.MethodGet && !isDialError(err) {
+			remedy = "the command may still take effect, so check mqedge status and the edge's log"
+		}
 		err = errors.New("timed out")
 	case errors.As(err, &urlErr):
 		err = urlErr.Err
 	}
-	return &UnansweredError{fmt.Errorf("no answer from %s: %w: is mqedge running, and is this its admin.bind address?", c.addr, err)}
+	return &UnansweredError{fmt.Errorf("no answer from %s: %w: %s", c.addr, err, remedy)}
+}
+
+// isDialError reports whether a request has failed before it was sent, because no connection could be made.
+func isDialError(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return ok && failed.Op == "dial"
 }
 
 // ErrOtherProgram is part of the error for a response that mqedge would not send.

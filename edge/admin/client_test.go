@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -134,6 +135,19 @@ func TestACommandWaitsLongerThanAStatusRequest(t *testing.T) {
 	}
 	endStall()
 	commands.Wait()
+}
+
+func TestACommandThatTimesOutMayTakeEffectOnlyIfItWasSent(t *testing.T) {
+	c := NewClient("127.0.0.1:9901")
+	for want, cause := range map[string]error{
+		"timed out: the command may still take effect": context.DeadlineExceeded,
+		"timed out: is mqedge running":                 &net.OpError{Op: "dial", Err: context.DeadlineExceeded},
+	} {
+		err := c.transportError(http.MethodPost, &url.Error{Op: "Post", Err: cause})
+		if _, unanswered := errors.AsType[*UnansweredError](err); !unanswered || !strings.Contains(err.Error(), want) {
+			t.Errorf("the error for %q is the %T %q, want an UnansweredError with %q", cause, err, err, want)
+		}
+	}
 }
 
 func TestTheBindOfAServerIsAnAddressForAClient(t *testing.T) {

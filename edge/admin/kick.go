@@ -66,5 +66,5 @@ func (c *Client) KickGroup(ctx context.Context, f group.Filter, o KickOptions) (
 	if o.DryRun {
 		return request[Kicking](ctx, c.withSlowTimeout(), http.MethodGet, kickPath+"/preview?"+q.Encode())
 	}
-	return request[Kicking](ctx, c.withSlowTimeout(), http.MethodPost, kickPath+"?"+q.Encode())
+	return request[Kicking](ctx, c, http.MethodPost, kickPath+"?"+q.Encode())
 }
