@@ -172,6 +172,17 @@ func reloads(t *testing.T, b *browser) {
 	p.clean()
 }
 
+func explainsTimeoutOfChange(t *testing.T, b *browser) {
+	p, _ := watch(t, b, admintest.Busy())
+	// A timeout of 30 s now expires at once, and any other timeout never does.
+	value[bool](p, `AbortSignal.timeout = (milliseconds) =>
+		milliseconds === 30000 ? AbortSignal.abort(new DOMException("", "TimeoutError")) : new AbortController().signal, true`)
+	p.press("Reload…")
+	p.press("Reload")
+	p.says("mqedge has not responded within 30 s. The change may still take effect")
+	p.clean()
+}
+
 func takesToken(t *testing.T, b *browser) {
 	file := filepath.Join(t.TempDir(), "token")
 	if err := os.WriteFile(file, []byte("s3cret\n"), 0o600); err != nil {

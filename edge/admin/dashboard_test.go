@@ -52,6 +52,7 @@ func TestLongTheDashboardInDetail(t *testing.T) {
 		"drains and enables a whole node":                            drainsNode,
 		"recognises a manual drain whatever its reason says":         recognisesManualDrains,
 		"says what is wrong with a file that cannot be loaded":       reloads,
+		"waits 30 s for a change, which may still take effect":       explainsTimeoutOfChange,
 		"finds, disconnects and keeps out a client":                  handlesClients,
 		"says why clients were refused":                              explainsRefusals,
 		"shows routes with their connected clients":                  showsRoutes,

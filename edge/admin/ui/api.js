@@ -1,6 +1,8 @@
 // Requests to the address that this page came from.
 
-const patience = 5000; // milliseconds
+// The timeouts are in milliseconds. mqedge responds to a change only after it has written the state file, which is slow on a busy disk.
+const readTimeout = 5000;
+const changeTimeout = 30000;
 const kept = "mqedge-token";
 
 export const token = {
@@ -18,7 +20,8 @@ export class Refused extends Error {
 }
 
 async function call(method, path, headers = authorization()) {
-  const answer = await fetch(path, { method, headers, cache: "no-store", signal: AbortSignal.timeout(patience), redirect: "error" });
+  const signal = AbortSignal.timeout(method === "GET" ? readTimeout : changeTimeout);
+  const answer = await fetch(path, { method, headers, cache: "no-store", signal, redirect: "error" });
   let body;
   try {
     body = await answer.json();
@@ -51,6 +54,9 @@ export async function change(method, path) {
   try {
     return (await call(method, path)).body;
   } catch (err) {
+    if (err.name === "TimeoutError") {
+      throw new Error(`mqedge has not responded within ${changeTimeout / 1000} s. The change may still take effect.`);
+    }
     if (err.status !== 401) throw err;
     token.set("");
     throw new Error("The token in admin.token_file has changed. Close this dialog and enter the new token.");
