@@ -5,7 +5,7 @@
 ARG BASE=scratch
 
 FROM golang:1.27 AS build
-# A cached copy of this image may be older than the patch release in go.mod's toolchain line.
+# A cached copy of this image may be older than the patch release that go.mod requires.
 ENV GOTOOLCHAIN=auto
 RUN mkdir -p -m 770 /state/mqedge
 WORKDIR /src

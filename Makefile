@@ -116,9 +116,9 @@ check: lint ## lint, that go.mod is tidy, and that the program and its tests com
 	GOOS=darwin GOARCH=arm64 $(GO) build $(CHECK_ONLY) -o /dev/null ./cmd/mqedge
 
 # deploy/validate has only tests, and the module for Pebble has only a tool. The standard library is checked in the version of go.mod's
-# toolchain line, even if a newer Go is installed, because that is the version with which most users build.
-vulncheck: export GOTOOLCHAIN = $(shell sed -n 's/^toolchain //p' go.mod)
-vulncheck: ## known vulnerabilities in all modules and in go.mod's toolchain; needs access to vuln.go.dev
+# go line, even if a newer Go is installed, because that is the oldest version with which users can build.
+vulncheck: export GOTOOLCHAIN = go$(shell sed -n 's/^go //p' go.mod)
+vulncheck: ## known vulnerabilities in all modules and in go.mod's version of Go; needs access to vuln.go.dev
 	$(GOVULNCHECK) ./...
 	$(GOVULNCHECK) -tags libcrypto ./cmd/mqedge
 	cd deploy/release && $(GOVULNCHECK) ./...

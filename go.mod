@@ -1,10 +1,7 @@
 module github.com/mqedge/mqedge
 
-// The patch release matters: before Go 1.27.2, one HTTP/2 client can crash the process (GO-2026-6617).
-go 1.27.3
-
-// An older go command downloads this version, unless GOTOOLCHAIN is local.
-toolchain go1.27.5
+// Earlier patch releases have vulnerabilities in net/http that a client can reach, such as GO-2026-7051.
+go 1.27.5
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0

@@ -23,4 +23,4 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
-      - run: make vulncheck # It checks the standard library of go.mod's toolchain, so raise that line if this reports a fault in Go.
+      - run: make vulncheck # It checks the standard library of go.mod's go line, so raise that line if this reports a fault in Go.

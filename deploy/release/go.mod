@@ -1,9 +1,6 @@
 module github.com/mqedge/mqedge/deploy/release
 
-// nfpm requires this patch release, which is newer than the one that mqedge requires.
-go 1.27.4
-
-toolchain go1.27.5
+go 1.27.5
 
 require (
 	github.com/CycloneDX/cyclonedx-go v0.12.0

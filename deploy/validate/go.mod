@@ -1,8 +1,6 @@
 module github.com/mqedge/mqedge/deploy/validate
 
-go 1.27.3
-
-toolchain go1.27.5
+go 1.27.5
 
 require (
 	github.com/Masterminds/sprig/v3 v3.3.0

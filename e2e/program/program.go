@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 )
 
@@ -24,28 +23,19 @@ func Mqedge(file string) error {
 
 // Build builds a main package into a file, with further flags for go build.
 func Build(file, pkg string, flags ...string) error {
-	return run(buildCommand("go", "", file, pkg, flags...))
+	return run(buildCommand("", file, pkg, flags...))
 }
 
 // Released builds the source of a released version in a directory, into the file mqedge there.
-//
-// If MQEDGE_TEST_RELEASE_GOROOT names an installation of Go, that installation builds the program. CI sets it to the oldest supported Go, so that
-// the compatibility tests also pass TLS connections and session tickets between two versions of crypto/tls, as a real upgrade does.
 func Released(dir string) error {
 	// The standard library and the dependencies come from the build cache. Without optimisation the rest compiles much faster.
 	const unoptimised = "-gcflags=github.com/mqedge/mqedge/...=-N -l -dwarf=false"
-	root := os.Getenv("MQEDGE_TEST_RELEASE_GOROOT")
-	if root == "" {
-		return run(buildCommand("go", dir, "mqedge", "./cmd/mqedge", unoptimised))
-	}
-	build := buildCommand(filepath.Join(root, "bin", "go"), dir, "mqedge", "./cmd/mqedge", unoptimised)
-	build.Env = append(build.Environ(), "GOROOT="+root, "GOTOOLCHAIN=local")
-	return run(build)
+	return run(buildCommand(dir, "mqedge", "./cmd/mqedge", unoptimised))
 }
 
-func buildCommand(goProgram, dir, file, pkg string, flags ...string) *exec.Cmd {
+func buildCommand(dir, file, pkg string, flags ...string) *exec.Cmd {
 	args := []string{"build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags=-s -w", "-o", file}
-	build := exec.Command(goProgram, slices.Concat(args, flags, []string{pkg})...)
+	build := exec.Command("go", slices.Concat(args, flags, []string{pkg})...)
 	build.Dir = dir
 	if !slices.Contains(flags, "-race") { // The race detector needs cgo.
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")

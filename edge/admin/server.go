@@ -184,8 +184,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          slog.NewLogLogger(s.o.Logger.Handler(), slog.LevelWarn),
 
-		// net/http's own handler for "OPTIONS *" calls MaxBytesReader, in which a race can crash the process before Go 1.27.4 (GO-2026-6859).
-		DisableGeneralOptionsHandler: true,
+		DisableGeneralOptionsHandler: true, // Otherwise net/http would answer "OPTIONS *" without our checks.
 	}
 	served := make(chan error, 1)
 	go func() { served <- hs.Serve(l) }()

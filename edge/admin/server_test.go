@@ -407,7 +407,7 @@ func TestReadyzSaysWhyNot(t *testing.T) {
 	}
 }
 
-// net/http's own handler, which has the fault GO-2026-6859, would respond with 200.
+// net/http's own handler would respond with 200.
 func TestOptionsForTheWholeServerIsRefused(t *testing.T) {
 	request := &http.Request{Method: http.MethodOptions, URL: &url.URL{Scheme: "http", Host: serve(t, &process{}, loopback, ""), Opaque: "*"}, Close: true}
 	response := must.Value(http.DefaultClient.Do(request))(t)

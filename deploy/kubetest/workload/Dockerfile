@@ -1,6 +1,6 @@
 # The clients and hook servers of `make test-kubernetes`. `make kubetest-image` builds it, with the repository as its context.
 FROM golang:1.27 AS build
-# A cached copy of this image may be older than the patch release in go.mod's toolchain line.
+# A cached copy of this image may be older than the patch release that go.mod requires.
 ENV GOTOOLCHAIN=auto
 WORKDIR /src
 COPY go.mod go.sum ./

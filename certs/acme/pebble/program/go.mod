@@ -1,8 +1,6 @@
 module github.com/mqedge/mqedge/certs/acme/pebble/program
 
-go 1.27.3
-
-toolchain go1.27.5
+go 1.27.5
 
 tool github.com/letsencrypt/pebble/v2/cmd/pebble
 
