@@ -17,7 +17,7 @@ import (
 // ownLocks are the types whose lock belongs to one connection. They release it with defer, unless they only assign fields under it.
 var ownLocks = []string{
 	"proxy.(*pendingPair)", "proxy/relay.(*Conn)", "proxy/relay.(*gracefulState)", "proxy/relay.(*independentTLS)",
-	"proxy/web.(*Conn)", "proxy/web.(*Endless)", "proxy/web.(*stall)", "proxy/web.(*uploads)",
+	"proxy/relay.(*writeState)", "proxy/web.(*Conn)", "proxy/web.(*Endless)", "proxy/web.(*stall)", "proxy/web.(*uploads)",
 }
 
 func TestEveryLockIsSharedUnlessItBelongsToOneConnection(t *testing.T) {

@@ -35,8 +35,12 @@ func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, 
 	c, u = c.trySwitchToOwnTLS(), u.trySwitchToOwnTLS()
 	for i, layers := range [...]connLayers{c, u} {
 		p.sides[i].tls = layers.tlsSide()
-		// crypto/tls may hold decrypted bytes that takeLeftOver cannot see. Setting m.leftOver makes the loop read from it at once.
-		if rest := layers.takeLeftOver(); layers.stdTLS != nil || !rest.isEmpty() {
+		if w := &layers.conn.writes; len(w.queued) > 0 {
+			p.sides[i].backlog, w.queued = &backlog{pending: w.queued}, nil
+			p.watchWrites[i], m.epollUnchanged[i] = true, false
+		}
+		// takeLeftOver cannot see decrypted bytes in crypto/tls, or the error of a rewriter. Setting m.leftOver makes the loop ask both at once.
+		if rest := layers.takeLeftOver(); layers.stdTLS != nil || p.rewriting() != nil || !rest.isEmpty() {
 			if m.leftOver == nil {
 				m.leftOver = new([2]leftOver)
 			}
@@ -60,9 +64,10 @@ func (c *Conn) hasCoroutineIn(l *loop) bool {
 	return c.inLoop() && c.socket.loop == l && c.socket.coroutine != nil
 }
 
-// fdForLoop returns the socket's descriptor, or a duplicate if Go's netpoller owns it. It first applies any TCP keepalive settings that
-// are still postponed.
+// fdForLoop returns the socket's descriptor, or a duplicate if Go's netpoller owns it. It first passes to the kernel what the loop
+// would not know: a failed write, and any TCP keepalive settings that are still postponed.
 func (c *Conn) fdForLoop() (int, error) {
+	c.endAfterFailedWrite()
 	if c.inLoop() {
 		c.socket.postponedKeepAlive.start(c.socket.fd)
 		return c.socket.fd, nil

@@ -29,7 +29,8 @@ func (noDataError) Temporary() bool { return true }
 //
 // Its socket belongs either to one of the relay's event loops or to Go's netpoller, and can move between the two; see [Conn.inLoop].
 type Conn struct {
-	unread      []byte          // received but not yet consumed
+	unread      []byte // received but not yet consumed
+	writes      writeState
 	interceptor *tlsInterceptor // watches and fragments the TLS handshake; may stay until [record.State] replaces crypto/tls
 
 	socket           socket         // used in an event loop
@@ -101,6 +102,14 @@ func (c *Conn) Unread(b []byte) {
 func (c *Conn) ExpectMore() {
 	if c.inLoop() && len(c.unread) == 0 {
 		c.socket.acknowledge()
+	}
+}
+
+// StopCharging exempts what the setup reads from now on from the memory budget. It is for a setup that passes the bytes on instead of
+// keeping them. A read that the budget refuses loses its bytes, so such a setup must call StopCharging.
+func (c *Conn) StopCharging() {
+	if c.inLoop() {
+		c.socket.stopCharging()
 	}
 }
 
@@ -189,32 +198,6 @@ func (c *Conn) receive(p []byte) (n int, err error) {
 	return c.readPolled(p)
 }
 
-func (c *Conn) Write(p []byte) (int, error) {
-	if c.interceptor != nil {
-		c.interceptor.wrote(p)
-		if fragments := c.interceptor.fragment(p); len(fragments) != len(p) { // The client needs smaller TLS records.
-			if _, err := c.write(fragments); err != nil {
-				return 0, err
-			}
-			return len(p), nil
-		}
-	}
-	return c.write(p)
-}
-
-func (c *Conn) write(p []byte) (int, error) {
-	switch {
-	case c.loopOutput != nil:
-		*c.loopOutput = append(*c.loopOutput, p...)
-		return len(p), nil
-	case c.inLoop():
-		return c.socket.write(c.ticket.filter(p))
-	case c.receiver != nil:
-		return c.writeEvenIfLate(p)
-	}
-	return c.writePolled(p)
-}
-
 func (c *Conn) Close() error {
 	if c.inLoop() {
 		return c.socket.close()
@@ -283,4 +266,13 @@ func unwrapConn(c net.Conn) (connLayers, bool) {
 		}
 	}
 	return connLayers{}, false
+}
+
+// transportOf returns the TCP connection under c, which may also be a result of [Independent].
+func transportOf(c net.Conn) (*Conn, bool) {
+	if t, ok := c.(*independentTLS); ok {
+		return t.Conn, true
+	}
+	layers, ok := unwrapConn(c)
+	return layers.conn, ok
 }

@@ -34,8 +34,8 @@ type coroutine struct {
 	aborted       bool
 	goroutineDone bool // see runInGoroutine
 
-	received   int64 // bytes read from conn
-	discarding bool  // input is dropped now, and so not charged to the budget
+	received  int64 // bytes read from conn
+	uncharged bool  // input is dropped or passed on now, and so not charged to the budget
 
 	waitTimes Waits
 	readyAt   time.Time // when it last became runnable
@@ -109,7 +109,7 @@ func (co *coroutine) end() {
 	if cost := setupCost(co.received); cost > 0 {
 		l.relay.budget.Release(budget.Connection, budget.Amount{Memory: cost})
 	}
-	co.received, co.discarding = 0, false
+	co.received, co.uncharged = 0, false
 	l.coroutines--
 	l.setups.Add(-1)               // also counts setups that have no coroutine yet
 	l.relay.budget.AddStarting(-1) // Relay.Go has incremented this and relay.active

@@ -103,8 +103,8 @@ func TestAnIndependentConnectionFailsWithTheErrorsOfPackageNet(t *testing.T) {
 	expect(err, "write", syscall.EPIPE)
 
 	inner.Close()
-	_, err = inner.Write(buf)
-	expect(err, "write", net.ErrClosed)
+	_, err = inner.Read(buf)
+	expect(err, "read", net.ErrClosed)
 }
 
 func TestKeyUpdatesOfAPeerThatDoesNotReadCostOneGoroutineAndEndTheConnection(t *testing.T) {

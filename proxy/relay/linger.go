@@ -19,19 +19,14 @@ const (
 // c is a connection that is being set up, or that [Independent] has returned. Afterwards the caller may only close it.
 // TLS records are not decrypted, so the peer cannot increase the memory use.
 func Linger(c net.Conn) {
-	underlying := c
-	if t, ok := c.(*independentTLS); ok {
-		underlying = t.TLS
-	}
-	layers, ok := unwrapConn(underlying)
+	conn, ok := transportOf(c)
 	if !ok {
 		return
 	}
-	c.(interface{ CloseWrite() error }).CloseWrite() // With TLS, this sends close_notify. It may have been called before.
-	layers.conn.CloseWrite()                         // FIN
-	discard := layers.conn.socket.discard
-	if !layers.conn.inLoop() {
-		tcp := layers.conn.tcp
+	HalfClose(c)
+	discard := conn.socket.discard
+	if !conn.inLoop() {
+		tcp := conn.tcp
 		buf := make([]byte, 4<<10)
 		discard = func() error {
 			_, err := tcp.Read(buf)
@@ -39,7 +34,7 @@ func Linger(c net.Conn) {
 		}
 	}
 	for deadline := time.Now().Add(MaxLinger); time.Now().Before(deadline); {
-		layers.conn.SetReadDeadline(time.Now().Add(min(lingerSilence, time.Until(deadline))))
+		conn.SetReadDeadline(time.Now().Add(min(lingerSilence, time.Until(deadline))))
 		if discard() != nil {
 			return
 		}

@@ -80,6 +80,7 @@ func (*socket) reset() error                                    { return errors.
 func (*socket) park() error                                     { return errors.ErrUnsupported }
 func (*socket) awaitHandshakeTurn(bool) error                   { return errors.ErrUnsupported }
 func (*socket) close() error                                    { return errors.ErrUnsupported }
+func (*socket) stopCharging()                                   {}
 func (*socket) acknowledge()                                    {}
 func (*socket) closeWrite() error                               { return errors.ErrUnsupported }
 func (*socket) deadlineTick(time.Time) int64                    { return 0 }

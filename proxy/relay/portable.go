@@ -39,6 +39,7 @@ func (r *Relay) addPortable(c, u connLayers, o Options, done func(Result)) *port
 	p.lastClient.Store(now)
 	p.lastUpstream.Store(now)
 	for _, layers := range []connLayers{c, u} {
+		layers.conn.endAfterFailedWrite()
 		layers.conn.relayed = true
 		layers.conn.receiver = newReceiver(layers.conn.raw)
 	}
@@ -243,6 +244,7 @@ func (f *flow) run() {
 // copy forwards bytes until src ends, and returns the error that has ended src. It never returns nil.
 func (f *flow) copy() error {
 	c := f.src.conn
+	f.dst.conn.sendQueued() // After an error, the next write fails too.
 	if err := f.forwardReceived(); err != nil {
 		return err
 	}

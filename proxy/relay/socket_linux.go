@@ -133,7 +133,7 @@ func (s *socket) read(p []byte) (int, error) {
 			return 0, io.EOF
 		default:
 			isClient := s == &s.coroutine.conn.socket
-			if isClient && !s.coroutine.discarding && !s.coroutine.chargeMemoryFor(n) {
+			if isClient && !s.coroutine.uncharged && !s.coroutine.chargeMemoryFor(n) {
 				return 0, budget.ErrUsedUp
 			}
 			s.ackPending = true
@@ -159,9 +159,11 @@ func (s *socket) readChunk() ([]byte, error) {
 	return in[:n], err
 }
 
+func (s *socket) stopCharging() { s.coroutine.uncharged = true }
+
 // discard reads and drops the next bytes. It yields first, because otherwise a peer that keeps sending would block the loop.
 func (s *socket) discard() error {
-	s.coroutine.discarding = true
+	s.stopCharging()
 	s.coroutine.makeRunnable()
 	s.coroutine.yield(struct{}{})
 	_, err := s.readChunk()

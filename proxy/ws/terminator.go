@@ -1,6 +1,7 @@
 package ws
 
 import (
+	"bytes"
 	"encoding/binary"
 	"io"
 	"unicode/utf8"
@@ -128,6 +129,7 @@ func (t *Terminator) beginFrame(dst, p []byte) ([]byte, error) {
 		return dst, nil
 	}
 	if err != nil {
+		t.head = bytes.Clone(space[:n]) // So no later bytes pass either.
 		return dst, err
 	}
 	dst = append(appendServerHeader(dst, size), t.head...)

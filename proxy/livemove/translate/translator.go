@@ -70,8 +70,11 @@ func (t *Translator) Translates() bool { return t.terms.Level != mqtt.Level5 }
 func (t *Translator) HasGrace() bool { return t.terms.Grace > 0 }
 
 // FromClient appends the translation of the client's next bytes to dst. After an error, out has the translation up to the malformed packet,
-// and all later bytes are dropped.
+// and all later calls fail too.
 func (t *Translator) FromClient(dst, p []byte) (out []byte, err error) {
+	if t.toEndpoint.Ended {
+		return dst, ErrMalformed
+	}
 	if t.frames == nil {
 		return t.rewrite(&t.toEndpoint, dst, p)
 	}
@@ -85,10 +88,13 @@ func (t *Translator) FromClient(dst, p []byte) (out []byte, err error) {
 }
 
 // FromServer is like FromClient for the bytes of the endpoint, beginning with CONNACK. The result may be p itself. The error is [io.EOF]
-// after the endpoint's DISCONNECT, because MQTT 3 has no DISCONNECT from the server.
+// after the endpoint's DISCONNECT, because MQTT 3 has no DISCONNECT from the server, and in all calls after an error.
 func (t *Translator) FromServer(dst, p []byte) ([]byte, error) {
 	if !t.Translates() {
 		return p, nil
+	}
+	if t.toClient.Ended {
+		return dst, io.EOF
 	}
 	return t.rewrite(&t.toClient, dst, p)
 }
