@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 // authPacket is an AUTH that says "continue", with a method.
@@ -59,6 +60,22 @@ func TestTheServersKeepAliveAppliesAfterAnAuthExchange(t *testing.T) {
 			t.Errorf("access log: %+v", got)
 		}
 	})
+}
+
+func TestAnAuthResponseMayTakeLongerThanConnectingToTheEndpoint(t *testing.T) {
+	t.Parallel()
+	e, s := newEndpoint(t, challenging(t, connackOf(5, 0))), settings(MQTT)
+	s.Route.Dialer.Timeout = brief
+	r := prepareRigOn(t, runRelay(t, relay.RelayOptions{}), "127.0.0.1:0", s, e.addr) // An event loop ignores a deadline unless it has to wait.
+	r.serve()
+	client := r.dial(t)
+	send(t, client, connects("device")["5"])
+	receiveText(t, client, string(authPacket))
+	<-time.After(brief)
+	send(t, client, authPacket)
+	receiveText(t, client, string(authPacket))
+	send(t, client, authPacket)
+	receiveText(t, client, string(connackOf(5, 0)))
 }
 
 func TestAfterAnAuthExchangeNoOtherEndpointIsTried(t *testing.T) {

@@ -59,6 +59,37 @@ func TestADeviceNeedNotWaitForItsConnack(t *testing.T) {
 	})
 }
 
+func TestADeviceThatKeepsSendingGetsItsConnack(t *testing.T) {
+	t.Parallel()
+	small := testmqtt.Packet(0x30, testmqtt.String("t"), []byte("42"))
+	for name, c := range map[string]struct{ first, repeated []byte }{
+		"messages":              {small, small},
+		"one endless message":   {publication(1 << 20)[:10], []byte("m")},
+		"a part of one message": {publication(100)[:10], nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := newEndpoint(t, nil)
+			r := prepareRig(t, "127.0.0.1:0", settings(MQTT), e.addr)
+			r.maxConnackDelay = maxConnackDelay
+			r.serve()
+			device, hello := r.dial(t), testmqtt.Connect("device", 60)
+			send(t, device, append(bytes.Clone(hello), c.first...))
+			server := e.next(t)
+			receive(t, server, len(hello))
+			send(t, server, connack)
+			go func() { // It ends when the test closes the device.
+				for range time.Tick(connackDelay / 20) {
+					if _, err := device.Write(c.repeated); err != nil {
+						return
+					}
+				}
+			}()
+			receiveText(t, device, string(connack))
+		})
+	}
+}
+
 func TestAMessageReachesOnlyTheEndpointThatAccepts(t *testing.T) {
 	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
@@ -97,6 +128,7 @@ func TestWhatFollowsIsDroppedIfTheClientIsRefused(t *testing.T) {
 	receive(t, server, len(hello))
 	send(t, server, connackOf(4, 5))
 	receiveText(t, client, string(connackOf(4, 5)))
+	send(t, client, publication(4)) // It would follow a gap.
 	client.Close()
 	if got := receiveEnd(t, server); len(got) != 0 {
 		t.Errorf("the endpoint got %q", got)

@@ -69,6 +69,7 @@ type Listener struct {
 	servedByKind   counterMap[connKind]     // Served open connections, by protocol, versions, cipher and upstream.
 
 	moveStageTimeout time.Duration // 0 means the default of package livemove. Only tests set it.
+	maxConnackDelay  time.Duration // Only tests change it.
 
 	responseGraceEnd atomic.Pointer[time.Time] // For HTTP responses in a shutdown; see [SpareResponses].
 }
@@ -76,6 +77,7 @@ type Listener struct {
 // NewListener returns a listener with the settings s. The relay must be running while the listener serves clients.
 func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *Settings) *Listener {
 	l := &Listener{name: name, created: time.Now(), relay: r, metrics: m, log: log.With("listener", name)}
+	l.maxConnackDelay = maxConnackDelay
 	l.limiter.perIP.byAddr = make(map[netip.Addr]int)
 	l.reclaimer.budget, l.reclaimer.connLimit = r.Budget(), &l.limiter.total
 	l.web = web.NewServer(l.log, r.Budget(), r.Guard())

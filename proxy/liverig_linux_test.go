@@ -119,6 +119,17 @@ func (l *liveRig) use(r *rig) {
 // connect connects the client, which the first node accepts.
 func (l *liveRig) connect(packet []byte) {
 	t := l.t
+	l.dialClient()
+	send(t, l.client, packet)
+	l.old = l.accept()
+	l.old.readConnect(t)
+	send(t, l.old, newSession)
+	l.expect(l.client, newSession)
+}
+
+// dialClient connects the client up to its CONNECT.
+func (l *liveRig) dialClient() {
+	t := l.t
 	l.client = l.dial(t)
 	if l.version != 0 {
 		config := clientTLS(t)
@@ -128,11 +139,6 @@ func (l *liveRig) connect(packet []byte) {
 	if l.webSocket {
 		l.client = &messageConn{Conn: l.client, ws: forwardedClient(t, l.client, http.Header{"Cookie": {"token=1"}})}
 	}
-	send(t, l.client, packet)
-	l.old = l.accept()
-	l.old.readConnect(t)
-	send(t, l.old, newSession)
-	l.expect(l.client, newSession)
 }
 
 // accept returns the next connection to a node, before its CONNECT.

@@ -85,6 +85,7 @@ func prepareRigOn(t testing.TB, carrier *relay.Relay, bind string, s *Settings, 
 	go func() { defer close(logged); log.Run(ctx) }()
 
 	r.Listener = NewListener("test", carrier, NewMetrics(func() []*Listener { return []*Listener{r.Listener} }), quiet, s)
+	r.maxConnackDelay = time.Hour
 	r.Listener.LogTo(log)
 	r.socket, err = Bind(bind, carrier, s.TCP, quiet)
 	must.Succeed(t, err)

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"io"
 	"net"
 	"net/http"
 	"time"
@@ -59,9 +60,8 @@ func (s *clientStream) sendFinal(packet []byte) {
 	if packet == nil || s.send(packet) != nil {
 		return
 	}
-	s.closeWrite()
-	s.tcp.CloseWrite()
-	awaitClose(s.tcp, setupWriteTimeout/4)
+	relay.HalfClose(s.conn)
+	readUntilClose(s.tcp, setupWriteTimeout/4)
 }
 
 // closeWrite half-closes the connection: with close_notify if it has TLS, and otherwise with FIN.
@@ -131,13 +131,9 @@ func peekRefusal(received []byte, err error, timeoutReason string) *refusal {
 	return r
 }
 
-// awaitClose discards what a peer sends until the peer closes, the timeout has passed, or at most 32 KiB are read.
-func awaitClose(c net.Conn, timeout time.Duration) {
+// readUntilClose returns what a peer sends until the peer closes, the timeout has passed, or 32 KiB are read.
+func readUntilClose(c net.Conn, timeout time.Duration) []byte {
 	c.SetReadDeadline(time.Now().Add(timeout))
-	buf := make([]byte, 512)
-	for range 64 {
-		if _, err := c.Read(buf); err != nil {
-			return
-		}
-	}
+	b, _ := io.ReadAll(io.LimitReader(c, 32<<10)) // Any error is such an end.
+	return b
 }

@@ -16,7 +16,7 @@ func (h *mqttHandler) readWebSocket(s *setup) (mqtt.Connect, []byte, error) {
 	if err != nil {
 		return mqtt.Connect{}, nil, err
 	}
-	if _, err := s.stream.conn.Write(u.AppendAccept(nil)); err != nil {
+	if _, err := s.stream.write(u.AppendAccept(nil)); err != nil {
 		return mqtt.Connect{}, nil, err
 	}
 	h.upgrade = &u

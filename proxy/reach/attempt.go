@@ -153,6 +153,9 @@ func (a *attempt) Write(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
+	if a.login.authenticating { // The dialler's deadline may have passed while the client prepared its AUTH packet.
+		a.conn.SetWriteDeadline(time.Now().Add(a.login.Timeout))
+	}
 	n, err := a.conn.Write(b)
 	a.bytesSent += n
 	return n, err
