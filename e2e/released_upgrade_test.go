@@ -11,7 +11,7 @@ import (
 )
 
 func TestCompatAnUpgradeFromTheReleasedVersionAndBackLosesNothing(t *testing.T) {
-	releases.each(t, upgradeLosesNothing)
+	releases.with(clientHandover).each(t, upgradeLosesNothing)
 }
 
 func upgradeLosesNothing(t *testing.T, r *release) {
@@ -64,7 +64,6 @@ upstreams:
 	}
 }
 
-// In CI the released program is built with an older Go than the current program; see [program.Released].
 func TestCompatTLSConnectionsStayOpenThroughAnUpgradeAndARollback(t *testing.T) {
 	releases.with(clientHandover).each(t, func(t *testing.T, r *release) {
 		pki, node := newAuthority(t), startFake(t, acknowledge)
@@ -93,7 +92,7 @@ upstreams:
 }
 
 func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
-	releases.each(t, func(t *testing.T, r *release) {
+	releases.with(clientHandover).each(t, func(t *testing.T, r *release) {
 		for _, test := range []struct {
 			name, first, second string
 			flags               []string
@@ -115,10 +114,8 @@ func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 				command := func(name string, args ...string) { l.ownCommand(name, append(args, test.flags...)...) }
 
 				// No client of the crowd belongs to so small a share, so only the drains move clients.
-				if r.has(sharesAndBlocks) {
-					command("route", "mqtt", "next", "0.5%")
-					command("kick", "blocked", "--for", "1h")
-				}
+				command("route", "mqtt", "next", "0.5%")
+				command("kick", "blocked", "--for", "1h")
 				crowd(t, l.edge, 30)
 				// The first drain is unfinished at every upgrade, however slow the host is. The second has to finish without another command.
 				command("drain", "emqx", s.spare, "--keep")
@@ -127,16 +124,12 @@ func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 					l.upgradeTo(program)
 					l.awaitDrain("emqx", s.spare, test.reason)
 					l.awaitDrain("emqx", s.plain, test.reason)
-					if r.has(sharesAndBlocks) {
-						l.awaitShare("next", 0.5)
-						l.awaitBlock("blocked", true)
-					}
+					l.awaitShare("next", 0.5)
+					l.awaitBlock("blocked", true)
 				}
-				if r.has(clientHandover) {
-					l.awaitConnections(s.plain, 0)
-					l.awaitConnections(s.spare, 10)
-					l.awaitConnections(s.onHost, 10)
-				}
+				l.awaitConnections(s.plain, 0)
+				l.awaitConnections(s.spare, 10)
+				l.awaitConnections(s.onHost, 10)
 
 				// What one version has ended stays ended in the other.
 				l.ownCommand("enable", "emqx", s.plain)
@@ -144,16 +137,12 @@ func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 				l.upgradeTo(test.second)
 				l.awaitDrain("emqx", s.plain, "")
 				l.ownCommand("enable", "emqx", s.spare)
-				if r.has(sharesAndBlocks) {
-					l.ownCommand("route", "mqtt", "next", "0%")
-					l.ownCommand("kick", "--undo", "blocked")
-				}
+				l.ownCommand("route", "mqtt", "next", "0%")
+				l.ownCommand("kick", "--undo", "blocked")
 				l.upgradeTo(test.first)
 				l.awaitDrain("emqx", s.spare, "")
-				if r.has(sharesAndBlocks) {
-					l.awaitShare("next", 0)
-					l.awaitBlock("blocked", false)
-				}
+				l.awaitShare("next", 0)
+				l.awaitBlock("blocked", false)
 			})
 		}
 	})

@@ -29,6 +29,7 @@ var releases = releaseList{
 	{commit: "6203b33b", introduces: []capability{deviceSearch, forgottenMembers, hooksPerNode, lossEvidence}},
 	{commit: "9ce369f4", introduces: []capability{fitnessReports, hookReportsByHost, lastingShares}},
 	{commit: "bbf992d5", introduces: []capability{terminatedClients, passwordChallenge, closedCounts}},
+	{commit: "021041bf"},
 }
 
 // capability is something that only the versions from a certain release on can do. Tests select their versions by capabilities.

@@ -67,3 +67,12 @@ func TestLongASilentConnectionDelaysNoDrainOrStopAfterAnUpgrade(t *testing.T) {
 		t.Errorf("exit code %d of the new process", code)
 	}
 }
+
+func TestLongTheOldProcessLogsThatTheNewOneHasExited(t *testing.T) {
+	t.Parallel()
+	l, silent := startWithSlowClient(t) // It keeps the old process running.
+	l.upgrade()
+	l.kill(syscall.SIGKILL)
+	l.awaitLog("the new process has exited", "signal: killed")
+	silent.Close()
+}

@@ -180,6 +180,9 @@ func TestAFailedUpgradeChangesNothing(t *testing.T) {
 
 	writeProgram(t, l.binary, []byte("#!/bin/sh\nexit 7\n"))
 	fails("exit status 7")
+	const responsePipe = 4
+	writeProgram(t, l.binary, fmt.Appendf(nil, "#!/bin/sh\necho serves >&%d\n", responsePipe)) // It dies before its hello.
+	fails("failed before any connection had moved", "exited")
 	writeProgram(t, l.binary, []byte("no program"))
 	fails("exec format error")
 	must.Succeed(t, os.Remove(l.binary))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/limits"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
@@ -52,7 +53,7 @@ func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
 	e.upgrades.Begin(time.Now())
 	u := &upgrader{
 		options: o, state: handover.New(e.options.Version), life: e.life, current: &e.current, upgrades: e.upgrades, relay: e.relay,
-		limits: e.limits, saveLatest: e.components.SaveAgain, outgoing: &e.outgoing, log: e.log,
+		limits: e.limits, maintenance: e.maintenance, saveLatest: e.components.SaveAgain, outgoing: &e.outgoing, log: e.log,
 	}
 	for _, l := range e.current.Load().listeners {
 		u.state.Connections += l.proxy.Stats().Active
@@ -80,26 +81,27 @@ func (e *Edge) Replaced() bool { return e.upgrades.Replaced() }
 
 // upgrader is one attempt of the old process to pass its work to a new process. Its counterpart there is [incomingHandover].
 type upgrader struct {
-	options    UpgradeOptions
-	life       *lifecycle // Its methods lock out a concurrent shutdown.
-	current    *currentGeneration
-	upgrades   *upgrade.Tracker
-	relay      *relay.Relay
-	limits     *limits.Limits
-	saveLatest func(*handover.State) error
-	outgoing   *atomic.Pointer[conns.Sender] // After a successful handover, sender is stored here for the shutdown.
-	log        *slog.Logger
+	options     UpgradeOptions
+	life        *lifecycle // Its methods lock out a concurrent shutdown.
+	current     *currentGeneration
+	upgrades    *upgrade.Tracker
+	relay       *relay.Relay
+	limits      *limits.Limits
+	maintenance *maintenance.Coordinator
+	saveLatest  func(*handover.State) error
+	outgoing    *atomic.Pointer[conns.Sender] // After a successful handover, sender is stored here for the shutdown.
+	log         *slog.Logger
 
 	state     *handover.State
 	channel   *upgrade.Channel // It carries the connections. It is nil if this system cannot pass connections.
 	successor *upgrade.Successor
-	sender    *conns.Sender // It is nil if no connection can be handed over.
+	sender    *conns.Sender // It is nil if channel is.
 }
 
 func (u *upgrader) run(ctx context.Context) (err error) {
 	defer func() {
 		u.state.Close()
-		if u.channel != nil && (err != nil || u.sender == nil) { // Otherwise the sender still needs the channel.
+		if u.channel != nil && err != nil { // Otherwise the sender still needs the channel.
 			u.channel.Close()
 		}
 	}()
@@ -146,7 +148,7 @@ func (u *upgrader) passWorkToSuccessor(ctx context.Context) error {
 	if u.options.Serving != nil {
 		u.options.Serving(u.successor.Pid())
 	}
-	u.successor.Release() // The new process may now take over the released resources.
+	u.successor.Release(u.saveAtRelease()) // The new process may now take over the released resources.
 	if u.sender != nil {
 		// Linger passes on slow clients, and the hook calls that upstreams (Notifiers) have acknowledged but not yet delivered. It reports
 		// the connections that remain: in this process (Own), in its predecessors (Earlier), and how many are in setup (Unserved).
@@ -178,7 +180,6 @@ func (u *upgrader) save(components *component.Set) error {
 		return fmt.Errorf("cannot open the channel that moves connections between processes: %w", err)
 	}
 	u.channel = channel
-	// This is safe with older versions, which close any socket whose role they do not know.
 	u.state.AddSocket(handover.Socket{Role: string(sockets.Connections), File: other})
 	return nil
 }
@@ -217,17 +218,8 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 		u.upgrades.Publish(progress)
 	}
 	u.sender, err = conns.Connect(conns.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Sent: publishProgress})
-	// Every version that can wait in a container can also adopt connections. So an error means that the container has failed, and not that
-	// its version is too old.
-	if err != nil && u.options.Candidate != nil {
-		u.successor.Abandon()
-		return errors.New("the new container exited or stopped responding before any connection had moved: see its log")
-	}
 	if err != nil {
-		u.log.Info("connections cannot move to the new process; draining them instead", "reason", err)
-		progress.Reasons, progress.Draining = map[string]int{"version": progress.Connections}, progress.Connections
-		u.upgrades.Publish(progress)
-		return nil
+		return err
 	}
 	if u.sender.TakesCalls() {
 		if err = u.sender.Prepare(u.current.Load().grpcPreparation()); err != nil {

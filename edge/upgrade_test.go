@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +11,8 @@ import (
 
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -75,18 +76,15 @@ func TestAProcessThatBeginsToDrainBeforeTheNewOneServesIsNotReplaced(t *testing.
 	}
 }
 
-func TestANewProcessThatEndsBeforeTheOldOneIsToldOf(t *testing.T) {
+func TestAnUpgradeFailsIfTheNewProcessEndsBeforeItsHello(t *testing.T) {
+	testneed.Linux(t, "the handover of connections")
 	h := startEdge(t, plainListener, Options{})
-	o, say := successor(t, "read rest <&3; exit 9") // ends once it is let go of
-	if _, err := say.WriteString("now\n"); err != nil {
-		t.Fatal(err)
+	o, say := successor(t, "exit 9")
+	o.Serving = func(int) { t.Error("the old process has given way") }
+	must.Value(say.WriteString("now\n"))(t)
+	if err := h.Upgrade(t.Context(), o); err == nil || h.upgrades.Running() {
+		t.Errorf("Upgrade = %v, running %v; want an error and the end of the upgrade", err, h.upgrades.Running())
 	}
-	if err := h.Upgrade(t.Context(), o); err != nil {
-		t.Fatal(err)
-	}
-	testwait.Until(t, "the end of the new process is logged", func() bool {
-		return strings.Contains(h.log.String(), "the new process has exited") && strings.Contains(h.log.String(), "exit status 9")
-	})
 }
 
 const plainListener = `

@@ -111,7 +111,9 @@ func (sn *snapshots) restore(saved savedState, now time.Time) {
 func (sn *snapshots) restoreSets(now time.Time) {
 	for _, s := range sn.savedSets {
 		isInvalid := s.Seq == 0 || len(s.Endpoints) > maxAnnouncements || !isName(s.Origin)
-		if isInvalid || s.Origin == sn.catalog.own.origin || sn.catalog.sets[s.Origin] != nil {
+		known := sn.catalog.sets[s.Origin]
+		isOutdated := known != nil && known.seq >= s.Seq
+		if isInvalid || isOutdated || s.Origin == sn.catalog.own.origin {
 			continue
 		}
 		restored := &set{origin: s.Origin, seq: s.Seq, announcements: make(map[endpointKey]announcement)}
@@ -129,8 +131,8 @@ func (sn *snapshots) restoreSets(now time.Time) {
 				}
 			}
 		}
-		if sn.catalog.hasCapacityFor(nil, s.Origin, len(restored.announcements)) { // nil: it replaces no set.
-			sn.catalog.replaceSet(nil, restored)
+		if sn.catalog.hasCapacityFor(known, s.Origin, len(restored.announcements)) {
+			sn.catalog.replaceSet(known, restored)
 		}
 	}
 	sn.savedSets = nil

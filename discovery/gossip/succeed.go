@@ -46,6 +46,26 @@ func (n *Node) Known() ([]byte, error) {
 	return json.Marshal(saved)
 }
 
+// CatchUp adds what the predecessor has learned since it gave [Predecessor].Known. latest is a later result of its [Node.Known]. Call
+// CatchUp right before Run. After an error nothing has changed.
+func (n *Node) CatchUp(latest []byte) error {
+	saved, err := parseState(latest)
+	if err != nil {
+		return err
+	}
+	n.Restore()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	now := time.Now()
+	// The views must have seen the earlier sets. Otherwise they could not list an endpoint that was withdrawn meanwhile as Left.
+	n.snapshots.restoreSets(now)
+	n.views.refresh(now)
+	n.snapshots.restore(saved, now)
+	n.snapshots.restoreSets(now)
+	n.views.refresh(now)
+	return nil
+}
+
 // inherit returns the inherited sockets instead of opening new ones.
 func (p *Predecessor) inherit(netip.AddrPort) (sockets, error) {
 	_ = p.Packets.SetReadBuffer(receiveBuffer)

@@ -41,6 +41,8 @@ type Process struct {
 	Upgrading bool
 	// Predecessor is set while the previous process still has connections, of which this one knows nothing.
 	Predecessor bool
+	// Arriving is set while the previous process may still hand over connections, including those that it is setting up.
+	Arriving bool
 	// Shortage says what keeps the process from accepting connections. It is empty if there is nothing.
 	Shortage string
 }
@@ -258,7 +260,7 @@ func (c *Coordinator) step(now time.Time) {
 	}
 	fullyDrainedUpstreams := next.state.Emptied
 	c.reconciler.Reconcile(c.goals(next), evict.Conditions{
-		Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: fullyDrainedUpstreams,
+		Upgrading: process.Upgrading, Arriving: process.Arriving, Shortage: process.Shortage, Emptied: fullyDrainedUpstreams,
 		Endpoints: next.state.Endpoints, Routes: routes,
 	}, now)
 

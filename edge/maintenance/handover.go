@@ -80,6 +80,20 @@ func (c *Coordinator) RestoreMoveResults(results evict.Results) {
 	c.reconciler.RestoreResults(results)
 }
 
+// EvictionRecords returns the records of withdrawals and changed shares for the next process, including those that have begun or ended
+// since [Coordinator.HandOver]. For example, a share may have been set and undone meanwhile, and have sent clients to another upstream.
+func (c *Coordinator) EvictionRecords(now time.Time) []byte {
+	c.Step(now) // This records the latest changes.
+	return c.o.Store.SnapshotOf(now, intent.RemembersEviction)
+}
+
+// RestoreEvictionRecords takes the result of [Coordinator.EvictionRecords] from the previous process.
+func (c *Coordinator) RestoreEvictionRecords(snapshot []byte, now time.Time) error {
+	c.mu.Lock() // A step must not overwrite a record that it has read before.
+	defer c.mu.Unlock()
+	return c.o.Store.Restore(snapshot, now)
+}
+
 // Resume is called when the upgrade has failed and this process continues.
 func (c *Coordinator) Resume() {
 	c.mu.Lock()

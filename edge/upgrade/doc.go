@@ -5,8 +5,8 @@
 //
 //  1. The new process responds that it serves, or why it cannot. If anything fails up to here, the old process continues unchanged.
 //  2. The old process hands its client connections over through a [Channel], which is among the inherited sockets; see package conns.
-//  3. The old process releases what only one process can have, such as the gossip address, and closes the state pipe. The new process waits
-//     for that close before it takes these things over.
+//  3. The old process releases what only one process can have, such as the gossip address, writes its latest state to the state pipe, and
+//     closes the pipe. The new process waits for that close before it takes these things over.
 //
 // In a container, the new process is not a child of the old process. Package container then passes the same files over a Unix socket.
 //

@@ -31,9 +31,10 @@ type Predecessor struct {
 	// OtherContainer says that the old process cannot kill this one.
 	OtherContainer bool
 
-	parent   int // the process id of this process's parent at its start
-	response *os.File
-	released chan struct{}
+	parent      int // the process id of this process's parent at its start
+	response    *os.File
+	released    chan struct{}
+	latestState []byte // It is set before released is closed.
 }
 
 // Inherit reads the state and the sockets of the old process; nil without an upgrade. Call it once, before any file is opened.
@@ -69,6 +70,9 @@ func NewPredecessor(files []*os.File) (p *Predecessor, err error) {
 	}
 	go func() {
 		defer close(p.released)
+		if latest, err := readState(in); err == nil { // An error means that the old process has sent none, or has ended meanwhile.
+			p.latestState = latest
+		}
 		io.Copy(io.Discard, in) // until the old process closes it or ends
 		state.Close()
 	}()
@@ -99,6 +103,14 @@ func (p *Predecessor) Released() <-chan struct{} {
 		return released
 	}
 	return p.released
+}
+
+// TakeLatestState returns the state that came with [Successor.Release], or nil. Call it once, after Released is closed. The Predecessor
+// does not keep the state, which may contain secret keys.
+func (p *Predecessor) TakeLatestState() []byte {
+	state := p.latestState
+	p.latestState = nil
+	return state
 }
 
 // AwaitEnd returns when the old process has ended, or when ctx ends. It only notices the end if the old process is the parent of

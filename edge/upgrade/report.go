@@ -77,8 +77,6 @@ func explain(reason string) string {
 		return "on a system other than Linux"
 	case "files":
 		return "because the new process cannot open more files (raise the limit of open files: LimitNOFILE, ulimit -n)"
-	case "version":
-		return "because the new version cannot take over connections"
 	}
 	return reason
 }

@@ -25,6 +25,10 @@ const (
 	responseFailed = "failed: "
 )
 
+// ResponseTimeout is how long the old process waits for each step of a new process that serves. It is long, because giving up disconnects
+// the clients which that process has by then, and a busy host can pause a healthy process. A process that has ended is noticed at once.
+const ResponseTimeout = time.Minute
+
 const (
 	maxResponse = 16 << 10 // bytes
 	unknownExit = "exit status unknown"
@@ -84,11 +88,14 @@ func Start(l Launcher, state []byte, sockets []*os.File) (*Successor, error) {
 		s.exitStatus = process.Wait()
 		stateWriter.Close() // Not earlier: a killed process that still runs would mistake the close for Release.
 	}()
-	go func() { // the state may be larger than the buffer of the pipe
-		fmt.Fprintf(stateWriter, "%d\n", len(state))
-		stateWriter.Write(state) // an error means that the process ended, which Serves reports
-	}()
+	go s.writeState(state) // The state may be larger than the buffer of the pipe.
 	return s, nil
+}
+
+// writeState ignores errors. They mean that the new process has ended or hangs, which the caller notices in other ways.
+func (s *Successor) writeState(state []byte) {
+	fmt.Fprintf(s.state, "%d\n", len(state))
+	s.state.Write(state)
 }
 
 // Pid returns the process id, or 0 for a process in another container.
@@ -129,8 +136,14 @@ func (s *Successor) Abandon() {
 }
 
 // Release closes the state pipe. That tells the new process to take over what the two cannot share: gossip, the admin address and the
-// state files.
-func (s *Successor) Release() { s.state.Close() }
+// state files. Release first writes latestState, unless it is nil; see [Predecessor.TakeLatestState].
+func (s *Successor) Release(latestState []byte) {
+	if latestState != nil {
+		s.state.SetWriteDeadline(time.Now().Add(ResponseTimeout))
+		s.writeState(latestState)
+	}
+	s.state.Close()
+}
 
 // Ended is closed when the new process has ended.
 func (s *Successor) Ended() <-chan struct{} { return s.exited }

@@ -20,7 +20,7 @@ type Counts struct {
 // and may be called concurrently. It implements [prometheus.Collector].
 type Tracker struct {
 	version  string
-	released <-chan struct{}
+	released chan struct{}
 
 	frozen, replaced atomic.Bool
 	previousConns    atomic.Int64 // The previous process's connection count, or unknownCount.
@@ -31,10 +31,12 @@ type Tracker struct {
 
 // NewTracker returns the tracker of a process with this version. previous is nil unless an upgrade has started the process.
 func NewTracker(version string, previous *Predecessor) *Tracker {
-	t := &Tracker{version: version, released: previous.Released()}
-	if previous != nil {
-		t.previousConns.Store(unknownCount)
+	t := &Tracker{version: version, released: make(chan struct{})}
+	if previous == nil {
+		t.NoteRelease()
+		return t
 	}
+	t.previousConns.Store(unknownCount)
 	return t
 }
 
@@ -138,6 +140,9 @@ func (t *Tracker) Arrive(now time.Time, moved int, took time.Duration, staying m
 	t.report.Store(&r)
 	return r
 }
+
+// NoteRelease records that the previous process has released what the two cannot share, and that this process has its latest state.
+func (t *Tracker) NoteRelease() { close(t.released) }
 
 // ArriveLate records that a connection which was still being set up has been handed over.
 func (t *Tracker) ArriveLate() {

@@ -29,8 +29,7 @@ func TestAnUpgradeRunsInTheOldProcessFromTheSavedStateUntilItFails(t *testing.T)
 }
 
 func TestTheNewProcessWaitsForTheReleaseAndThenForTheLastClient(t *testing.T) {
-	previous := &Predecessor{released: make(chan struct{})}
-	tracker := NewTracker("2", previous)
+	tracker := NewTracker("2", &Predecessor{})
 	tracker.Inherit(time.Now(), "1")
 	for _, step := range []struct {
 		name             string
@@ -39,7 +38,7 @@ func TestTheNewProcessWaitsForTheReleaseAndThenForTheLastClient(t *testing.T) {
 	}{
 		{"start", func() {}, true, true},
 		{"move", func() { tracker.Arrive(time.Now(), 5, time.Second, nil) }, true, true},
-		{"release", func() { close(previous.released) }, false, true},
+		{"release", tracker.NoteRelease, false, true},
 		{"some left", func() { tracker.SetPreviousClients(2, 0) }, false, true},
 		{"none left", func() { tracker.SetPreviousClients(0, 0) }, false, false},
 	} {

@@ -57,7 +57,7 @@ func TestMain(m *testing.M) {
 			os.Exit(1)
 		}
 		<-p.Released()
-		fmt.Fprintf(c, "%d bytes\n", len(p.State))
+		fmt.Fprintf(c, "%d bytes, then %d\n", len(p.State), len(p.TakeLatestState()))
 		c.Close()
 		os.Exit(0)
 	}
@@ -126,9 +126,9 @@ func TestTheNewProcessServesOnTheInheritedSocketAfterRelease(t *testing.T) {
 		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("before it was released: %v", err)
 		}
-		s.Release()
+		s.Release(state[1:])
 		c.SetReadDeadline(time.Time{})
-		if line, err := bufio.NewReader(c).ReadString('\n'); line != "1048576 bytes\n" {
+		if line, err := bufio.NewReader(c).ReadString('\n'); line != "1048576 bytes, then 1048575\n" {
 			t.Errorf("%q, %v", line, err)
 		}
 		<-s.Ended()

@@ -34,11 +34,16 @@ type savedRecord struct {
 // Snapshot returns all records as JSON, including the ended and deleted records that the store still remembers. It is for the state file
 // and for the next process in an upgrade. Only an upgrade may set withSecrets, because secrets must not be written to a file.
 func (s *Store) Snapshot(now time.Time, withSecrets bool) []byte {
+	return s.SnapshotOf(now, func(r Record) bool { return withSecrets || !r.Secret })
+}
+
+// SnapshotOf is like [Store.Snapshot] for the records that are selected.
+func (s *Store) SnapshotOf(now time.Time, selected func(Record) bool) []byte {
 	const emptyStoreRevision = 0
 	all, _ := s.Since(emptyStoreRevision, now)
 	saved := snapshot{Format: snapshotFormat, Records: make([]savedRecord, 0, len(all))}
 	for _, r := range all {
-		if withSecrets || !r.Secret {
+		if selected(r) {
 			r.Until, r.Remembered = encodable(r.Until, now), encodable(r.Remembered, now)
 			saved.Records = append(saved.Records, savedRecord(r))
 		}

@@ -95,9 +95,8 @@ func awaitUpgrade(ctx context.Context, c, newAddrClient *admin.Client, initial a
 		isNewProcess := !s.Version.Started.Equal(initial.Version.Started)
 		isEarlierUpgrade := r != nil && initial.Upgrade != nil && r.At.Equal(initial.Upgrade.At)
 		switch {
-		case r == nil && isNewProcess: // The new process runs a version that reports no upgrades.
-			text := fmt.Sprintf("upgraded: mqedge %s is serving; the old process drains its connections, because this version cannot take them over", admin.Printable(s.Version.Version))
-			return Upgraded{Text: text, Before: initial.Version, After: s.Version}, nil
+		case r == nil && isNewProcess:
+			return Upgraded{}, errors.New("the upgrade failed: mqedge was restarted meanwhile, and its clients were disconnected; see the log")
 		case r == nil || isEarlierUpgrade:
 			continue // This upgrade has not begun.
 		case r.State == upgrade.Failed:

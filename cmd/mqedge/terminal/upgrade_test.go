@@ -74,6 +74,16 @@ func TestAnotherEdgeAtTheNextAddressIsNotTakenForTheNewProcess(t *testing.T) {
 	}
 }
 
+func TestTheClientDoesNotTakeARestartForAnUpgrade(t *testing.T) {
+	l := testport.Listen(t)
+	defer new(admintest.Scene).Run(t, l, noon)()
+	before := admin.Status{Version: admin.Version{Started: noon.Add(-time.Hour)}}
+	result, err := awaitUpgrade(t.Context(), admin.NewClient(l.Addr().String()), nil, before, func(string) {})
+	if err == nil || !strings.Contains(err.Error(), "was restarted") {
+		t.Errorf("result = %q, %v; want an error that names the restart", result.Text, err)
+	}
+}
+
 func TestTheClientNamesAnotherVersionThatHasTakenOver(t *testing.T) {
 	next := &admintest.Scene{}
 	next.Upgraded(upgrade.Report{State: upgrade.Done})
@@ -93,22 +103,6 @@ func TestTheProgressOfAnOlderVersionDoesNotExceedTheTotal(t *testing.T) {
 	got := upgradeText(&upgrade.Report{State: upgrade.HandingOver, Connections: 100, Moved: 103}, noon)
 	if got != "moving connections: 103 of 103" {
 		t.Error(got)
-	}
-}
-
-func TestTheClientSaysWhenTheNewProcessIsOfAVersionWithoutReports(t *testing.T) {
-	before := &admintest.Scene{}
-	l := testport.Listen(t)
-	addr := l.Addr().String()
-	stop := before.Run(t, l, noon)
-	result, err := Upgrade(t.Context(), admin.NewClient(addr), nil, func(string) {
-		stop()
-		l = testport.ListenAt(t, addr)
-		stop = (&admintest.Scene{}).Run(t, l, noon.Add(time.Hour))
-	})
-	stop()
-	if err != nil || !strings.Contains(result.Text, "mqedge 1.2.3 is serving; the old process drains") {
-		t.Errorf("%q, %v", result.Text, err)
 	}
 }
 

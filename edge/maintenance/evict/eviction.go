@@ -60,7 +60,7 @@ type eviction struct {
 	queuesOutdated bool          // The queues may lack connections.
 	lastScan       time.Time     // Zero before the first scan.
 	connsAtScan    int           // The goal's number of connections at that time.
-	awaitsSetup    bool          // That scan met connections that were older than the goal and had no endpoint yet.
+	awaitsSetup    bool          // That scan missed connections that are older than the goal: they had no endpoint, or were in the previous process.
 	scanBackoff    time.Duration // The time until the next scan for missed connections.
 
 	surplus map[string]int // During a rebalance, by how many connections each endpoint exceeds its fair share.

@@ -32,6 +32,8 @@ type DataPath interface {
 type Conditions struct {
 	// Upgrading is set while connections pass from one process to another. Neither sees all of them then.
 	Upgrading bool
+	// Arriving is set while the previous process may still hand over connections, which it has routed by its own shares.
+	Arriving bool
 	// Shortage says what keeps the process from accepting connections. It is empty if there is nothing.
 	Shortage string
 	// Emptied are the upstreams in which the operator has knowingly drained every endpoint that exists.

@@ -129,6 +129,7 @@ func (r *Reconciler) elapse(now time.Time) {
 func (r *Reconciler) setGoals(goals []Goal, c Conditions, now time.Time) {
 	routesChanged := c.Routes != r.conditions.Routes
 	upgradeEnded := r.conditions.Upgrading && !c.Upgrading
+	arrivalsEnded := r.conditions.Arriving && !c.Arriving
 	r.conditions = c
 	r.expireInherited(now)
 
@@ -144,7 +145,7 @@ func (r *Reconciler) setGoals(goals []Goal, c Conditions, now time.Time) {
 		if e == nil {
 			e = r.beginEviction(g, now)
 		}
-		if routesChanged || upgradeEnded {
+		if routesChanged || upgradeEnded || arrivalsEnded {
 			e.queuesOutdated = true
 		}
 		r.updateGoal(e, g)

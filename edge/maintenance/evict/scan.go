@@ -41,7 +41,7 @@ func (r *Reconciler) scan(searches []*search, now time.Time) {
 	byEndpoint := make(map[string][]*search)
 	var others []*search
 	for _, s := range searches {
-		s.awaitsSetup = false
+		s.awaitsSetup = s.goal.Reroute != nil && r.conditions.Arriving
 		if address := s.goal.Place.Address; address != "" {
 			byEndpoint[address] = append(byEndpoint[address], s)
 		} else {

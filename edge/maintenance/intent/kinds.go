@@ -81,6 +81,12 @@ func Kinds() (names []string) {
 	return names
 }
 
+// RemembersEviction reports whether a record is one in which an edge remembers that clients have to leave: after a withdrawal, or after a
+// share has changed. Such a record cannot be derived from the current state, because the change may have been undone since.
+func RemembersEviction(r records.Record) bool {
+	return r.Kind == kindWithdrawal || r.Kind == kindRouting
+}
+
 // KeepShared keeps the shared intents in force when the edge stops sharing them or joins another cluster, by making local copies.
 func KeepShared(s *records.Store, now time.Time) {
 	b := &Book{Store: s, Now: now}

@@ -330,15 +330,17 @@ func TestAnUnconfirmedBatchIsLeftToAnOldProcessThatMayStillRun(t *testing.T) {
 	}
 }
 
-func TestAVersionThatCannotAdoptConnectionsIsRecognised(t *testing.T) {
-	old, next := channels(t)
-	next.Close()
-	if _, err := Connect(SenderOptions{Channel: old}); err != ErrCannotReceive {
-		t.Error(err)
-	}
-	old, next = channels(t)
-	must.Succeed(t, next.Send(message{Kind: hello, Version: protocolVersion + 1}, nil))
-	if _, err := Connect(SenderOptions{Channel: old}); err != ErrCannotReceive {
-		t.Error(err)
+func TestConnectKillsANewProcessWithoutAUsableHello(t *testing.T) {
+	for want, begin := range map[string]func(*upgrade.Channel) error{
+		"the process exited": (*upgrade.Channel).Close,
+		"restart mqedge":     func(c *upgrade.Channel) error { return c.Send(message{Kind: hello, Version: protocolVersion + 1}, nil) },
+	} {
+		old, next := channels(t)
+		must.Succeed(t, begin(next))
+		killed := false
+		_, err := Connect(SenderOptions{Channel: old, Kill: func() { killed = true }})
+		if err == nil || !strings.Contains(err.Error(), want) || !killed {
+			t.Errorf("Connect = %v, killed %v; want an error with %q, and a kill", err, killed, want)
+		}
 	}
 }

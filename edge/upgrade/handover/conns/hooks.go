@@ -25,7 +25,7 @@ type Notifier interface {
 }
 
 const (
-	// prepareTimeout is how long the new process may wait for hook servers. It is less than responseTimeout.
+	// prepareTimeout is how long the new process may wait for hook servers. It is less than [upgrade.ResponseTimeout].
 	prepareTimeout           = 7 * time.Second
 	notificationPollInterval = 20 * time.Millisecond
 )

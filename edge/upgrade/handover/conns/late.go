@@ -70,7 +70,7 @@ func (s *Sender) sendLateBatch(b []*proxy.Detached) error {
 		return err
 	}
 	if err == nil {
-		err = s.options.Channel.Send(message{Kind: adopt}, nil)
+		err = s.sendAdopt()
 	}
 	if err == nil {
 		_, err = expect(s.options.Channel, adopted)

@@ -67,8 +67,6 @@ const (
 	retryInterval = 100 * time.Millisecond
 	// drainingInterval is the time between two reports of how many connections the old process has left.
 	drainingInterval = time.Second
-	// responseTimeout is how long the other process may take to respond. It allows for a busy host, and exceeds prepareTimeout.
-	responseTimeout = 10 * time.Second
 	// maxMoveWait is how long unfinished live moves are waited for. It is a little more than the default of connack_timeout.
 	maxMoveWait = 35 * time.Second
 )

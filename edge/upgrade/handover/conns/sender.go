@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"os"
 	"sync"
 	"time"
 
@@ -13,9 +13,6 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
-
-// ErrCannotReceive is returned by [Connect] if the new process is of a version that cannot adopt connections.
-var ErrCannotReceive = errors.New("the new version cannot take over connections")
 
 // errRefused means that the new process has refused a batch, but still works: it is out of files, or cannot adopt a late connection.
 var errRefused = errors.New("the new process cannot open more files")
@@ -44,18 +41,16 @@ type Sender struct {
 	endLateOnce     sync.Once
 }
 
-// Connect waits until the new process is ready to adopt connections. Unlike Send, it does not kill that process on error.
+// Connect waits until the new process is ready to adopt connections. On error it kills that process.
 func Connect(o SenderOptions) (*Sender, error) {
-	c := o.Channel
-	c.SetDeadline(time.Now().Add(responseTimeout))
-	m, err := expect(c, hello)
-	switch {
-	case errors.Is(err, io.EOF):
-		return nil, ErrCannotReceive
-	case err != nil:
-		return nil, fmt.Errorf("the new process did not report which connections it can take over: %w", err)
-	case m.Version != protocolVersion:
-		return nil, ErrCannotReceive
+	o.Channel.SetDeadline(responseDeadline())
+	m, err := expect(o.Channel, hello)
+	if err == nil && m.Version != protocolVersion {
+		err = fmt.Errorf("its handover protocol has version %d instead of %d: restart mqedge to change to it", m.Version, protocolVersion)
+	}
+	if err != nil {
+		o.Kill()
+		return nil, fmt.Errorf("the new process failed before any connection had moved: %w", explain(err))
 	}
 	return &Sender{
 		options: o, receiver: m.Receiver, hooks: m.Hooks, noGossip: m.NoGossip, takesLate: m.TakesLate,
@@ -132,7 +127,7 @@ func (s *Sender) sendBatches(next func(n int) []*proxy.Detached) (outOfFiles boo
 func (s *Sender) sendBatch(b []*proxy.Detached) error {
 	err := s.transferBatch(b)
 	if err == nil {
-		err = s.options.Channel.Send(message{Kind: adopt}, nil)
+		err = s.sendAdopt()
 	}
 	if err != nil {
 		if err != errRefused {
@@ -155,6 +150,11 @@ func (s *Sender) sendBatch(b []*proxy.Detached) error {
 	return nil
 }
 
+func (s *Sender) sendAdopt() error {
+	s.options.Channel.SetDeadline(responseDeadline())
+	return s.options.Channel.Send(message{Kind: adopt}, nil)
+}
+
 func resume(b []*proxy.Detached) {
 	for _, c := range b {
 		c.Resume()
@@ -163,7 +163,7 @@ func resume(b []*proxy.Detached) {
 
 // transferBatch returns when the new process has received the batch, which it does not serve yet.
 func (s *Sender) transferBatch(b []*proxy.Detached) error {
-	s.options.Channel.SetDeadline(time.Now().Add(responseTimeout))
+	s.options.Channel.SetDeadline(responseDeadline())
 	if err := s.options.Channel.Send(message{Kind: batch, Count: len(b)}, nil); err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func (s *Sender) requestOrKill(m message) error {
 // request sends a message, and waits until the new process has received it.
 func (s *Sender) request(m message) (message, error) {
 	c := s.options.Channel
-	c.SetDeadline(time.Now().Add(responseTimeout))
+	c.SetDeadline(responseDeadline())
 	if err := c.Send(m, nil); err != nil {
 		return message{}, err
 	}
@@ -204,16 +204,26 @@ func (s *Sender) request(m message) (message, error) {
 
 // handoverError wraps an error for which the new process was killed.
 func (s *Sender) handoverError(err error) error {
-	if errors.Is(err, io.EOF) {
-		err = errors.New("the process exited: see the log")
-	}
-	return fmt.Errorf("the new process failed while connections were moving to it, and the %d connections that had already moved are lost: %w", s.sent, err)
+	return fmt.Errorf("the new process failed while connections were moving to it, and the %d connections that had already moved are lost: %w", s.sent, explain(err))
 }
+
+// explain words an error of the channel for the operator.
+func explain(err error) error {
+	switch {
+	case closedByPeer(err):
+		return errors.New("the process exited: see the log")
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return fmt.Errorf("it did not respond within %.0f s: check whether the host is overloaded", upgrade.ResponseTimeout.Seconds())
+	}
+	return err
+}
+
+func responseDeadline() time.Time { return time.Now().Add(upgrade.ResponseTimeout) }
 
 // Draining tells the new process how many connections are left here, how many of them are still being set up, and whether all work is
 // stalled. An error means that the new process has ended.
 func (s *Sender) Draining(n, inSetup int, stalled bool) error {
-	s.options.Channel.SetDeadline(time.Now().Add(responseTimeout))
+	s.options.Channel.SetDeadline(responseDeadline())
 	return s.options.Channel.Send(message{Kind: draining, Count: n, Unserved: inSetup, Stalled: stalled}, nil)
 }
 
