@@ -152,20 +152,21 @@ var releasedQuotations = map[string][]string{
 	"start/migrate.md":   {"Weak cipher suites", "What else depends on the old proxy"},
 }
 
-func TestOnlyThePageOnEarlierBuildsNamesReleasedCommits(t *testing.T) {
-	const earlierBuilds = "reference/earlier-builds.md"
+func TestOnlyTheUpgradeStepsNameReleasedCommits(t *testing.T) {
+	const earlierBuilds, changelog = "reference/earlier-builds.md", "../CHANGELOG.md"
 	releases := regexp.MustCompile(`commit: "([0-9a-f]{7})`).FindAllStringSubmatch(read(t, "../e2e/rig_releases_test.go"), -1)
 	if len(releases) < 3 {
 		t.Errorf("found only the releases %q", releases)
 	}
 	for _, m := range releases {
-		if !strings.Contains(read(t, earlierBuilds), "\n| "+m[1]) {
-			t.Errorf("%s has no row for the release %s", earlierBuilds, m[1])
+		hasSteps := strings.Contains(read(t, changelog), "\n## Upgrading from "+m[1]) || strings.Contains(read(t, earlierBuilds), "\n| "+m[1])
+		if !hasSteps {
+			t.Errorf("%s has no upgrade steps for the release %s", changelog, m[1])
 		}
 	}
 	for _, page := range pages(t) {
 		for _, m := range releases {
-			if page != earlierBuilds && strings.Contains(read(t, page), m[1]) {
+			if page != earlierBuilds && page != changelog && strings.Contains(read(t, page), m[1]) {
 				t.Errorf("%s names the commit %s", page, m[1])
 			}
 		}
