@@ -8,14 +8,23 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 // unitDirectories are the directories that the units in deploy/systemd make systemd create for the service's user.
 var unitDirectories = []string{"/var/lib/mqedge", "/var/log/mqedge", "/var/lib/mqedge-agent", "/var/log/mqedge-agent"}
+
+// stalledCheck is the warning for a path that was not checked. The check that has stalled may be that of another path.
+const stalledCheck = "%s was not checked, because a disk does not respond"
+
+// NewPathChecks returns the runner for the checks of the paths that mqedge writes to. It keeps a stalled disk from holding up a reload,
+// and with it the shutdown.
+func NewPathChecks() *diskjob.Runner { return diskjob.NewRunner(2 * time.Second) }
 
 // warnOfUnwritablePaths looks at the paths that mqedge writes to, without creating or opening anything. An unusable path is only a warning,
 // because the check may run as another user or on another host.
@@ -25,10 +34,18 @@ func (r *report) warnOfUnwritablePaths() {
 	leftToSystemd := createdBySystemd("/run/systemd/system")
 	for _, f := range r.uses {
 		isCheckedElsewhere := f.Key == "state_file" // See [checker.checkTopLevelStateFile].
-		if isCheckedElsewhere || r.failed(f.Key) || isLeftToSystemd(f.Path, leftToSystemd) {
+		if isCheckedElsewhere || r.failed(f.Key) {
 			continue
 		}
-		switch err := checkWritable(f); {
+		err := r.disk.Do(func() error {
+			if isLeftToSystemd(f.Path, leftToSystemd) {
+				return nil
+			}
+			return checkWritable(f)
+		})
+		switch {
+		case errors.Is(err, diskjob.ErrStalled):
+			r.warnf(f.Key, stalledCheck, f.Path)
 		case errors.Is(err, fs.ErrPermission):
 			r.warnf(f.Key, "%v; if this comes from mqedge check, first repeat that as mqedge's user", err)
 		case err != nil:

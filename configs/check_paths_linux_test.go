@@ -3,7 +3,6 @@ package configs
 import (
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -11,17 +10,15 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// giveUpRoot makes access(2) judge the calling test as it would judge an ordinary user. Only the real user id of the test's thread changes,
-// and that thread ends with the test, because it stays locked.
+// giveUpRoot makes access(2) judge the process as it would judge an ordinary user, until the test ends. Only the real user id changes. The
+// test must not be parallel.
 func giveUpRoot(t *testing.T) {
 	if os.Getuid() != 0 {
 		return
 	}
 	const nobody = 65534
-	runtime.LockOSThread()
-	if _, _, errno := unix.RawSyscall(unix.SYS_SETRESUID, nobody, 0, 0); errno != 0 {
-		t.Fatalf("setresuid: %v", errno)
-	}
+	must.Succeed(t, unix.Setresuid(nobody, 0, 0))
+	t.Cleanup(func() { must.Succeed(t, unix.Setresuid(0, 0, 0)) })
 }
 
 func TestAPathWithoutWritePermissionIsAWarning(t *testing.T) {

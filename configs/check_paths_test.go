@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -123,4 +125,19 @@ func TestUnitDirectoriesAreThoseOfTheUnits(t *testing.T) {
 	if got := slices.Sorted(slices.Values(unitDirectories)); !slices.Equal(got, want) {
 		t.Errorf("unitDirectories = %v, want %v", got, want)
 	}
+}
+
+func TestAStalledDiskIsAWarningAndDoesNotHoldUpTheLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "mqedge.yaml")
+		write(t, file, []byte(minimal+"access_log: {path: access.log}\nstate_file: records"))
+		pathChecks, responds := NewPathChecks(), make(chan struct{})
+		defer close(responds)
+		go pathChecks.Do(func() error { <-responds; return nil })
+		synctest.Wait()
+		cfg, problems := LoadWith(filecache.New(nil), pathChecks, file)
+		if cfg == nil || strings.Count(fmt.Sprint(problems), "a disk does not respond") != 2 {
+			t.Errorf("problems = %v, want a warning for each of the two paths", problems)
+		}
+	})
 }

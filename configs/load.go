@@ -14,6 +14,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/fileerror"
 	"github.com/mqedge/mqedge/internal/textfile"
@@ -49,12 +50,12 @@ func Path(steps ...string) string {
 
 // Load reads and checks a file, also with the additional checks. The Config is nil if any problem is an error.
 func Load(file string, more ...Check) (*Config, Problems) {
-	return LoadWith(filecache.New(nil), file, more...)
+	return LoadWith(filecache.New(nil), NewPathChecks(), file, more...)
 }
 
 // LoadWith is Load for a running edge. It stays within the memory budget of the cache, and stores the parsed list files, CAs and CRLs in
-// the cache.
-func LoadWith(cache *filecache.Cache, file string, more ...Check) (*Config, Problems) {
+// the cache. pathChecks comes from [NewPathChecks]. All loads of an edge share it, so that they do not pile up on a stalled disk.
+func LoadWith(cache *filecache.Cache, pathChecks *diskjob.Runner, file string, more ...Check) (*Config, Problems) {
 	data, err := readConfig(file)
 	if err == nil {
 		if err = cache.ReserveConfiguration(parseCost(data)); err != nil {
@@ -65,6 +66,7 @@ func LoadWith(cache *filecache.Cache, file string, more ...Check) (*Config, Prob
 		return nil, Problems{{File: file, Line: 1, Column: 1, Message: err.Error()}}
 	}
 	r := newReport(file)
+	r.disk = pathChecks
 	cfg := parse(r, cache, file, data, more)
 	r.warnOfUnwritablePaths()
 	return r.result(cfg)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/diskjob"
 )
 
 // Problem is a mistake in a file, with its place, its key and a remedy.
@@ -66,10 +68,11 @@ type report struct {
 	duplicate bool                // a key is written twice, so it is not known which value is meant
 	at        map[string]position // by path; for a section or list the position of its key
 	uses      []FileUse
+	disk      *diskjob.Runner // It looks at the paths that mqedge writes to.
 }
 
 func newReport(file string) *report {
-	return &report{file: file, broken: map[string]bool{}, unread: map[string]bool{}, at: map[string]position{}}
+	return &report{file: file, broken: map[string]bool{}, unread: map[string]bool{}, at: map[string]position{}, disk: NewPathChecks()}
 }
 
 // The values for the last argument of [report.add].

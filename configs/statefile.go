@@ -2,11 +2,16 @@ package configs
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/diskjob"
 )
+
+var errNotRegular = errors.New("not a regular file")
 
 // stateFileSuffix ends the default name of the state file.
 const stateFileSuffix = ".records"
@@ -56,18 +61,24 @@ func (c *checker) checkTopLevelStateFile() {
 		return
 	}
 	file := filepath.Clean(c.cfg.StateFile)
-	info, statErr := os.Stat(file)
-	accessErr := unix.Access(filepath.Dir(file), unix.W_OK|unix.X_OK)
+	err := c.disk.Do(func() error {
+		if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+			return errNotRegular
+		}
+		return unix.Access(filepath.Dir(file), unix.W_OK|unix.X_OK)
+	})
 	switch {
 	case c.stateFileWriters[file] != "":
 		c.errorf("state_file", "upstreams.%s.exhook.state_file is the same file: use a different file for each", c.stateFileWriters[file])
 	case c.cfg.Gossip != nil && filepath.Clean(c.cfg.Gossip.StateFile) == file:
 		c.errorf("state_file", "gossip.state_file is the same file: use a different file for each")
-	case statErr == nil && !info.Mode().IsRegular():
+	case errors.Is(err, errNotRegular):
 		c.errorf("state_file", "%s is not a regular file: write the path of a file that mqedge may replace", file)
-	case accessErr != nil:
+	case errors.Is(err, diskjob.ErrStalled):
+		c.warnf("state_file", stalledCheck, file)
+	case err != nil:
 		c.warnf("state_file", "cannot write to %s: %v: create the directory and make it writable by mqedge's user, or drains, shares and "+
 			"blocks are lost on a restart",
-			filepath.Dir(file), accessErr)
+			filepath.Dir(file), err)
 	}
 }

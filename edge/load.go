@@ -21,7 +21,7 @@ func (e *Edge) load() (*configs.Config, configs.Problems) {
 	if e.options.Load != nil {
 		return e.options.Load()
 	}
-	return configs.LoadWith(e.files, e.options.ConfigFile, checks()...)
+	return configs.LoadWith(e.files, e.pathChecks, e.options.ConfigFile, checks()...)
 }
 
 // checks returns the rules that belong to components. mqedge check, the start and every reload apply the same list.

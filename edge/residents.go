@@ -21,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/records"
@@ -52,6 +53,7 @@ type residents struct {
 	dataPath         datapath.Path // Only the maintenance coordinator uses it.
 	limits           *limits.Limits
 	files            *filecache.Cache
+	pathChecks       *diskjob.Runner // It checks the paths that a configuration makes mqedge write to.
 	readiness        *readiness
 	problems         *problems.List
 	upgrades         *upgrade.Tracker
@@ -102,6 +104,7 @@ func (r *residents) upgradeStates() []component.Resident {
 		{Name: "device history", Value: &r.devices, Stateless: "it is large, and says how far back it reaches"},
 		{Name: "limits", Value: r.limits, Stateless: "each process measures its own memory and files"},
 		{Name: "files", Value: r.files, Stateless: "the next process parses the files itself"},
+		{Name: "path checks", Value: r.pathChecks, Stateless: "each load of the configuration repeats them"},
 		{Name: "acme answers", Value: &r.acmeAnswers, Stateless: "an order that is in progress starts again, with new challenges"},
 		{Name: "proxy metrics", Value: r.proxyMetrics, Stateless: "Prometheus expects the counters of a new process to start at zero"},
 	}
