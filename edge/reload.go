@@ -77,6 +77,9 @@ func (r *reloader) reload(by trigger) (result admin.Reload, err error) {
 	if by == requested && (errors.Is(err, errDraining) || errors.Is(err, errUpgrading)) {
 		r.reportFailure(by, err)
 	}
+	if skipped := err == nil && !result.Reloaded; !skipped {
+		r.reopenAccessLog()
+	}
 	return result, err
 }
 
@@ -104,7 +107,6 @@ func (r *reloader) load(components *component.Set, by trigger, file os.FileInfo)
 		return result, nil
 	}
 	err = r.apply(components, c, problems)
-	r.reopenAccessLog()
 	if err != nil {
 		failure := &admin.FailedReload{At: time.Now(), Problems: strings.Split(strings.TrimSpace(err.Error()), "\n")}
 		// An edit that does not correct the mistake is reported too, or it would seem that nobody has noticed the edit.
@@ -134,6 +136,8 @@ func (r *reloader) load(components *component.Set, by trigger, file os.FileInfo)
 // reopenAccessLog is part of every reload, because many logrotate rules reload nginx instead of sending SIGUSR1. Even a reload that fails
 // reopens the log, or the lines would go to a file that logrotate deletes later. An error does not fail the reload. The access log
 // reports it as a problem, which "mqedge reload" prints.
+//
+// It may wait for the disk, so it must not be called with the lifecycle's lock.
 func (r *reloader) reopenAccessLog() {
 	if err := r.current.accessLog().ReopenIfOnDisk(); err != nil {
 		r.log.Error("cannot reopen the log files", "error", err)

@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/edge/systemd"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -47,10 +48,11 @@ type service struct {
 	draining context.Context // Canceled by drain, which begins the graceful shutdown.
 	drain    context.CancelFunc
 
-	upgrading   bool        // Only run's goroutine uses it.
-	upgraded    chan error  // Receives the result of an upgrade.
-	reloading   sync.Mutex  // Held during a reload, so that systemd gets the states in order.
-	terminating atomic.Bool // SIGTERM or SIGINT has arrived.
+	upgrading   bool          // Only run's goroutine uses it.
+	upgraded    chan error    // Receives the result of an upgrade.
+	reopens     chan struct{} // Holds a SIGUSR1 that reopenLogs has not taken yet.
+	reloading   sync.Mutex    // Held during a reload, so that systemd gets the states in order.
+	terminating atomic.Bool   // SIGTERM or SIGINT has arrived.
 	background  sync.WaitGroup
 	ended       chan struct{} // Closed when the edge has stopped.
 }
@@ -58,7 +60,7 @@ type service struct {
 func newService(s startedEdge, program string, args []string) *service {
 	return &service{
 		startedEdge: s, program: program, args: args, systemd: systemd.Notifier{Failed: logOnce(s.edge.Log())},
-		upgraded: make(chan error, 1), ended: make(chan struct{}),
+		upgraded: make(chan error, 1), reopens: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 }
 
@@ -103,6 +105,7 @@ func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests) {
 		case <-draining.Done():
 		}
 	})
+	s.background.Go(s.reopenLogs)
 	for _, sig := range s.pending {
 		s.handleSignal(sig)
 	}
@@ -128,6 +131,18 @@ func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests) {
 	}
 }
 
+// reopenLogs handles SIGUSR1 until the edge has stopped. It has its own goroutine, so that a stalled disk does not delay other signals.
+func (s *service) reopenLogs() {
+	for {
+		select {
+		case <-s.reopens:
+			s.edge.ReopenLogs() // It logs the result.
+		case <-s.ended:
+			return
+		}
+	}
+}
+
 func (s *service) flushAccessLog() {
 	ctx, cancel := context.WithTimeout(context.Background(), lastFlushTimeout)
 	defer cancel()
@@ -140,7 +155,7 @@ func (s *service) handleSignal(sig os.Signal) (exitNow bool) {
 	case syscall.SIGHUP:
 		go s.reload()
 	case syscall.SIGUSR1:
-		s.edge.ReopenLogs()
+		beat.Wake(s.reopens)
 	case syscall.SIGUSR2:
 		s.upgrade()
 	default:

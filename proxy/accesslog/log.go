@@ -4,17 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/beat"
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -22,6 +19,8 @@ const (
 	defaultBuffer = 1 << 20
 	// The writer goroutine (see [Log.Run]) stops waiting for more lines once fullBatch bytes are buffered, or half the buffer is full.
 	fullBatch = 64 << 10
+	// diskTimeout is how long a start, a reload or a command waits for the file to open. It then opens in the background.
+	diskTimeout = 5 * time.Second
 )
 
 // Options configure a Log. Only Format is required.
@@ -37,8 +36,8 @@ type Options struct {
 // A nil *Log is a disabled log: all methods do nothing.
 type Log struct {
 	path        string
-	canReopen   bool // path names a file or a pipe, and not standard output
-	onDisk      bool // path was a regular file at first, unlike a pipe or a terminal
+	canReopen   bool        // path names a file or a pipe, and not standard output
+	onDisk      atomic.Bool // path is a regular file, unlike a pipe or a terminal
 	format      *Format
 	logger      *slog.Logger
 	maxBuffered int
@@ -48,8 +47,9 @@ type Log struct {
 	retryInterval  time.Duration // pause after a failed write
 	reportInterval time.Duration // how often lost lines are reported
 
-	reopenErr   problem.Latest // The result of the latest Reopen.
-	overflowErr problem.Latest // errSlow while lines are lost because the buffer is full.
+	opener      *diskjob.Runner // It runs openNext.
+	openErr     problem.Latest  // The result of the latest openNext.
+	overflowErr problem.Latest  // errSlow while lines are lost because the buffer is full.
 
 	written, lost atomic.Uint64
 	linesWaiting  chan struct{}      // capacity 1
@@ -57,9 +57,9 @@ type Log struct {
 	reopenOrFlush chan struct{}      // wakes the writer at once
 	flushes       chan chan struct{} // requests from Flush; the writer closes each after its next attempt to write
 
-	mu           sync.Mutex // never held during a system call
-	waiting      []byte     // complete lines that the writer has not taken yet
-	out          io.WriteCloser
+	mu           sync.Mutex     // never held during a system call
+	waiting      []byte         // complete lines that the writer has not taken yet
+	out          io.WriteCloser // It is notOpen until the file has been opened.
 	nextOut      io.WriteCloser // The file that Reopen has opened, until it replaces out.
 	oldFileBytes int            // While nextOut is set, how many bytes of waiting still belong in out.
 	writeErr     error          // error of the last write
@@ -69,18 +69,17 @@ type Log struct {
 
 // Open opens path for appending: a file or a named pipe, "-" for standard output, "" for none, which returns a nil
 // Log. Lines are buffered from now on, and written once [Log.Run] runs. If Run is not called, call [Log.Close].
+//
+// A stalled disk is no error, because it must not keep mqedge from serving. The log then reports a problem, and buffers its lines.
 func Open(path string, o Options) (*Log, error) {
 	if path == "" {
 		return nil, nil
 	}
-	out, err := openFile(path)
-	if err != nil {
-		return nil, err
-	}
-	l := New(path, out, o)
+	l := New(path, notOpen{}, o)
 	l.canReopen = path != "-"
-	if info, err := out.Stat(); err == nil {
-		l.onDisk = l.canReopen && info.Mode().IsRegular()
+	l.onDisk.Store(l.canReopen) // Until the file is open, so that a reload tries again after a stalled attempt has failed.
+	if err := l.opener.Do(l.openNext); err != nil && !errors.Is(err, diskjob.ErrStalled) {
+		return nil, err
 	}
 	return l, nil
 }
@@ -97,7 +96,7 @@ func New(name string, out io.WriteCloser, o Options) *Log {
 		path: name, format: o.Format, logger: o.Logger, maxBuffered: o.Buffer, maxLine: o.MaxLine, out: out,
 		flushTimeout: 2 * time.Second, retryInterval: time.Second, reportInterval: 10 * time.Second,
 		linesWaiting: make(chan struct{}, 1), batchFull: make(chan struct{}, 1), reopenOrFlush: make(chan struct{}, 1),
-		flushes: make(chan chan struct{}, 1),
+		flushes: make(chan chan struct{}, 1), opener: diskjob.NewRunner(diskTimeout),
 	}
 }
 
@@ -165,50 +164,23 @@ func (l *Log) Problem() error {
 		return nil
 	}
 	l.mu.Lock()
-	err := l.writeErr
+	err, isOpen := l.writeErr, l.out != notOpen{}
 	l.mu.Unlock()
 	const subject = "edge access_log"
-	if err != nil {
+	openEffect := "the access log could not be reopened, so lines still go to the previous file"
+	if !isOpen {
+		openEffect = "the access log could not be opened"
+	}
+	switch {
+	case err != nil && isOpen:
 		return problem.Caused(problem.LogFailing, subject, "the access log cannot be written", err)
+	case l.opener.Stalled():
+		return problem.Caused(problem.LogFailing, subject, openEffect, diskjob.ErrStalled)
 	}
 	return cmp.Or(
-		l.reopenErr.Err(problem.LogFailing, subject, "the access log could not be reopened, so lines still go to the previous file"),
+		l.openErr.Err(problem.LogFailing, subject, openEffect),
 		l.overflowErr.Err(problem.LogFailing, subject, "the access log loses lines"),
 	)
-}
-
-// Reopen opens the path again, after a rotation has moved the file. Earlier lines go to the old file, later ones to
-// the new one. It does not wait for the writer. On error the old file stays in use.
-func (l *Log) Reopen() error {
-	if l == nil || !l.canReopen {
-		return nil
-	}
-	f, err := openFile(l.path)
-	if l.reopenErr.Set(err) != nil {
-		return fmt.Errorf("cannot reopen the access log: %w; lines still go to the previously opened file", err)
-	}
-	l.mu.Lock()
-	superseded := l.nextOut
-	if l.closed {
-		superseded = f
-	} else {
-		l.nextOut, l.oldFileBytes = f, len(l.waiting)
-	}
-	l.mu.Unlock()
-	if superseded != nil {
-		_ = superseded.Close() // Nothing was written to it.
-	}
-	beat.Wake(l.reopenOrFlush)
-	return nil
-}
-
-// ReopenIfOnDisk is like [Log.Reopen], but leaves a pipe or a device open. Nobody rotates those, and a pipe cannot be opened while its
-// reader restarts.
-func (l *Log) ReopenIfOnDisk() error {
-	if l == nil || !l.onDisk {
-		return nil
-	}
-	return l.Reopen()
 }
 
 // Close drops buffered lines and closes the file. It is only needed if Run is not called. Further calls do nothing.
@@ -226,52 +198,11 @@ func (l *Log) Close() {
 	l.lost.Add(countLines(l.waiting))
 	l.waiting = nil
 	l.mu.Unlock()
-	_ = out.Close() // nothing more can be written
-	if next != nil {
-		_ = next.Close()
-	}
-}
-
-func openFile(path string) (*os.File, error) {
-	if path == "-" {
-		return duplicateStdout()
-	}
-	// Without O_NONBLOCK, opening a named pipe waits for a reader. With it, a pipe can also be closed during a write.
-	// It has no effect on ordinary files.
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NONBLOCK, 0o640)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s", err, openRemedy(path, err))
-	}
-	return f, nil
-}
-
-// duplicateStdout returns a duplicate of standard output, which the log may close. It also makes a broken pipe an ordinary error. On
-// descriptor 1 itself, a broken pipe makes the Go runtime end the process.
-func duplicateStdout() (*os.File, error) {
-	syscall.ForkLock.RLock()
-	fd, err := syscall.Dup(syscall.Stdout)
-	if err == nil {
-		syscall.CloseOnExec(fd)
-	}
-	syscall.ForkLock.RUnlock()
-	if err != nil {
-		return nil, fmt.Errorf("cannot use standard output: %w: start mqedge with standard output open, or set access_log.path to a file", err)
-	}
-	return os.NewFile(uintptr(fd), "standard output"), nil
-}
-
-func openRemedy(path string, err error) string {
-	switch {
-	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR):
-		return "create the directory " + filepath.Dir(path) + `, or set the path to "-" for standard output`
-	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		return fmt.Sprintf("give write permission to mqedge's user (uid %d)", os.Getuid())
-	case errors.Is(err, syscall.EISDIR):
-		return "the path must name a file, not a directory"
-	case errors.Is(err, syscall.ENXIO):
-		return "start the program that reads from the pipe first"
-	case errors.Is(err, syscall.EROFS):
-		return "the file system is mounted read-only: choose another path"
-	}
-	return "the path must be a file that mqedge can create or append to"
+	// On a network disk, a close waits for the server. Nothing can be done about its error.
+	_ = diskjob.NewRunner(l.flushTimeout).Do(func() error {
+		if next != nil {
+			_ = next.Close()
+		}
+		return out.Close()
+	})
 }

@@ -10,7 +10,7 @@ import (
 var errSlow = errors.New("lines are produced faster than they can be written")
 
 // Run writes lines until ctx ends. Then it writes the rest within two seconds, closes the file and returns. Call it only once. If a write
-// cannot be interrupted, because standard output is a pipe whose reader is stuck, the writer's goroutine outlives Run until the write ends.
+// cannot be interrupted, because the disk or the reader of standard output is stuck, the writer's goroutine outlives Run until it ends.
 func (l *Log) Run(ctx context.Context) {
 	if l == nil { // There is no access log.
 		<-ctx.Done()

@@ -94,7 +94,7 @@ func (w *writer) waitForLines(ctx context.Context) {
 // nextWrite returns until when lines are collected. Standard output, pipes and syslog always get the short delay, because there a line gets
 // the timestamp of its write. The long delay ends at a full second, when the process wakes up anyway; see package beat.
 func (w *writer) nextWrite() time.Time {
-	if w.log.onDisk && w.consecutiveWrites >= writesUntilLongDelay {
+	if w.log.onDisk.Load() && w.consecutiveWrites >= writesUntilLongDelay {
 		sinceFullSecond := w.wroteAt.Sub(w.wroteAt.Truncate(longBatchDelay)) // Unlike Truncate, Add keeps the monotonic reading.
 		return w.wroteAt.Add(longBatchDelay - sinceFullSecond)
 	}
