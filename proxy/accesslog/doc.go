@@ -9,5 +9,5 @@
 // return the counts, and [NewCollector] exports them as a metric.
 //
 // The package knows nothing about sockets, listeners or the configuration file. variables.go and nginx.go define the variables, format.go
-// compiles the templates, reopen.go follows log rotations, and writer.go writes the file.
+// compiles the templates, file.go opens the file, reopen.go follows log rotations, and writer.go writes the lines.
 package accesslog

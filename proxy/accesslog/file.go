@@ -1,12 +1,84 @@
 package accesslog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
 )
+
+// file is an open log file, pipe or device.
+type file struct {
+	*os.File
+	regular bool
+	reader  *os.File // The same regular file, opened for reading. It is nil if that is not possible.
+}
+
+// openLogFile opens path for appending, and also for reading if it is a regular file.
+func openLogFile(path string) (*file, error) {
+	out, err := openFile(path)
+	if err != nil {
+		return nil, err
+	}
+	f := &file{File: out, regular: regularFileInfo(out) != nil}
+	if !f.regular {
+		return f, nil
+	}
+	if path == "-" {
+		path = "/dev/stdout" // It has been redirected to a file.
+	}
+	if reader, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0); err == nil {
+		if isSameRegularFile(out, reader) {
+			f.reader = reader
+		} else {
+			_ = reader.Close() // A rotation came between, and its reopen follows.
+		}
+	}
+	return f, nil
+}
+
+func (f *file) Close() error {
+	if f.reader != nil {
+		_ = f.reader.Close()
+	}
+	return f.File.Close()
+}
+
+// lastLineDiffers reports whether the file is known to have something other than want after its last newline.
+func (f *file) lastLineDiffers(want []byte) bool {
+	size, differs := f.compareLastLine(want)
+	for differs {
+		// The file grows page by page while another process writes to it, so a line may only seem cut off. On Linux, an empty write
+		// waits for that write to end.
+		_, _ = f.Write(nil)
+		previousSize := size
+		if size, differs = f.compareLastLine(want); size == previousSize {
+			break
+		}
+	}
+	return differs
+}
+
+// compareLastLine is one attempt of [file.lastLineDiffers]. It also returns the size of the file.
+func (f *file) compareLastLine(want []byte) (size int64, differs bool) {
+	if f.reader == nil {
+		return 0, false
+	}
+	info, err := f.reader.Stat()
+	if err != nil {
+		return 0, false
+	}
+	size = info.Size()
+	tail := make([]byte, min(size, int64(len(want))+1))
+	if _, err := f.reader.ReadAt(tail, size-int64(len(tail))); err != nil {
+		return size, false
+	}
+	return size, !bytes.Equal(afterLastNewline(tail), want)
+}
+
+func afterLastNewline(b []byte) []byte { return b[bytes.LastIndexByte(b, '\n')+1:] }
 
 func openFile(path string) (*os.File, error) {
 	if path == "-" {

@@ -45,12 +45,11 @@ func (l *Log) ReopenIfOnDisk() error {
 
 // openNext opens the path, and passes the file to the writer. It waits for the disk.
 func (l *Log) openNext() error {
-	f, err := openFile(l.path)
+	f, err := openLogFile(l.path)
 	if l.openErr.Set(err) != nil {
 		return err
 	}
-	info, err := f.Stat()
-	l.onDisk.Store(l.canReopen && err == nil && info.Mode().IsRegular())
+	l.onDisk.Store(l.canReopen && f.regular)
 
 	l.mu.Lock()
 	superseded := l.nextOut

@@ -22,7 +22,6 @@ type writer struct {
 	log       *Log
 	batch     []byte // the lines taken from Log.waiting
 	unwritten []byte // part of batch that was not written yet
-	midLine   bool   // unwritten begins in the middle of a line
 
 	wroteAt           time.Time
 	consecutiveWrites int // The number of writes since the last pause.
@@ -130,9 +129,10 @@ func (w *writer) writeBatch() {
 	out := l.out
 	l.mu.Unlock()
 
-	n, err := out.Write(w.unwritten)
-	if n > 0 {
-		w.midLine = w.unwritten[n-1] != '\n'
+	err := w.endForeignLine(out)
+	if err == nil {
+		var n int
+		n, err = out.Write(w.unwritten)
 		l.written.Add(countLines(w.unwritten[:n]))
 		w.unwritten = w.unwritten[n:]
 	}
@@ -143,6 +143,26 @@ func (w *writer) writeBatch() {
 		l.recentErr = err
 	}
 	l.mu.Unlock()
+}
+
+// endForeignLine ends a line of another process that a full disk has cut off, so that the next line is not joined to it. That process may
+// be an earlier one, or the other process of an upgrade, which still writes to the file. So this is needed before every write.
+func (w *writer) endForeignLine(out io.Writer) error {
+	f, readable := out.(interface{ lastLineDiffers([]byte) bool })
+	if !readable || !f.lastLineDiffers(w.partialLine()) {
+		return nil
+	}
+	w.dropPartialLine() // Its beginning is no longer at the end of the file.
+	if !f.lastLineDiffers(nil) {
+		return nil
+	}
+	_, err := out.Write([]byte{'\n'})
+	return err
+}
+
+// partialLine returns the beginning of a line whose rest has not been written yet. It is empty between two lines.
+func (w *writer) partialLine() []byte {
+	return afterLastNewline(w.batch[:len(w.batch)-len(w.unwritten)])
 }
 
 // takeBatch moves the waiting lines to batch, and reports whether there were any. After a Reopen, it takes only the old file's lines.
@@ -160,13 +180,12 @@ func (w *writer) takeBatch() bool {
 	return n > 0
 }
 
-// dropPartialLine removes the rest of a line whose beginning is in the old file.
+// dropPartialLine removes the rest of a line that cannot be completed.
 func (w *writer) dropPartialLine() {
-	if !w.midLine {
+	if len(w.partialLine()) == 0 {
 		return
 	}
 	w.unwritten = w.unwritten[bytes.IndexByte(w.unwritten, '\n')+1:]
-	w.midLine = false
 	w.log.lost.Add(1)
 }
 

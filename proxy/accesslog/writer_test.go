@@ -354,12 +354,12 @@ func TestRotationAwayFromAFullDiskStartsOnAFreshLine(t *testing.T) {
 
 // fileOnFullDisk is a real file that accepts only so many more bytes.
 type fileOnFullDisk struct {
-	*os.File
+	*file
 	room int
 }
 
 func (f *fileOnFullDisk) Write(b []byte) (int, error) {
-	n, err := f.File.Write(b[:min(len(b), f.room)])
+	n, err := f.file.Write(b[:min(len(b), f.room)])
 	f.room -= n
 	if err == nil && n < len(b) {
 		err = syscall.ENOSPC
@@ -380,7 +380,7 @@ func TestReopeningAfterAFullDiskCompletesTheCutLineOnlyInTheSameFile(t *testing.
 			synctest.Test(t, func(t *testing.T) {
 				path := filepath.Join(t.TempDir(), "access.log")
 				const oneLineAndABit = 20
-				l := openAs(t, path, &fileOnFullDisk{must.Value(openFile(path))(t), oneLineAndABit}, Options{})
+				l := openAs(t, path, &fileOnFullDisk{must.Value(openLogFile(path))(t), oneLineAndABit}, Options{})
 				stop := run(t, l)
 				for i := range 3 {
 					l.Log(&Record{Status: 200 + i})
