@@ -82,3 +82,16 @@ func TestLongAnUpgradeAndANewLogFormatSucceedWhileTheLogDiskStalls(t *testing.T)
 		t.Errorf("after the stall the log has %q, want the line from during the stall", got)
 	}
 }
+
+func TestLongAStalledStateDiskIsAProblemAndDoesNotHoldUpTheStop(t *testing.T) {
+	t.Parallel()
+	disk := newStallableDisk(t)
+	file := disk.dir + "/records"
+	e := start(t, fmt.Sprintf(logged, "", "$status", endpoints(startFake(t, acknowledge).address()))+"state_file: "+file)
+	awaitText(t, file)
+	disk.stall()
+	e.wantOutput("kick --username acme --for 1h --yes", 0, "blocked until", "the disk does not respond")
+	e.awaitStatus("the state file", "the disk does not respond")
+	e.wantOutput("stop", 0, "stopped")
+	expectExit(e, 0)
+}

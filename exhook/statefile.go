@@ -1,12 +1,14 @@
 package exhook
 
 import (
+	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/beat"
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -16,12 +18,17 @@ type stateWriter struct {
 	log     *eventLog
 	unsaved atomic.Pointer[unsavedState]
 	wake    chan struct{}
+	disk    *diskjob.Runner
 	problem problem.Latest
 }
 
 type unsavedState struct {
 	file  string // "": write nothing, and clear the problem.
 	state hook.State
+}
+
+func newStateWriter(log *eventLog) *stateWriter {
+	return &stateWriter{log: log, wake: make(chan struct{}, 1), disk: diskjob.NewRunner(diskjob.SaveTimeout)}
 }
 
 // save schedules a write, which replaces any pending one.
@@ -45,7 +52,10 @@ func (w *stateWriter) run(finished <-chan struct{}) {
 		pause = time.After(time.Second)
 		var err error
 		if s.file != "" {
-			err = s.state.Save(s.file)
+			err = w.disk.Do(func() error { return s.state.Save(s.file) })
+		}
+		if errors.Is(err, diskjob.ErrStalled) {
+			err = &hook.StateError{File: s.file, Err: err, Remedy: "check that disk"}
 		}
 		text := ""
 		w.problem.Set(err)

@@ -55,7 +55,7 @@ func New(o Options, loop Loop) *Upstream {
 	u := &Upstream{
 		name: o.Name, handlesHooks: o.Hooks != nil, loop: loop, budget: cmp.Or(o.Budget, budget.New()),
 		onHooksChanged: o.Observed, inheritedState: o.State,
-		rules: r, log: log, stateFile: &stateWriter{log: log, wake: make(chan struct{}, 1)},
+		rules: r, log: log, stateFile: newStateWriter(log),
 	}
 	changed := func() { u.stateChanged = true }
 	u.longCalls = &longCalls{upstream: o.Name, do: u.do, all: make(map[served.Conn]struct{})}

@@ -10,11 +10,12 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/atomicfile"
 	"github.com/mqedge/mqedge/internal/beat"
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/records"
 )
@@ -29,7 +30,9 @@ const (
 	clockInterval = time.Minute
 	// releaseTimeout is how long Save waits for the previous process to stop writing.
 	releaseTimeout = 10 * time.Second
-	maxSize        = 64 << 20
+	// lookupTimeout is how long a stalled disk may delay Problem, and with it the status.
+	lookupTimeout = time.Second
+	maxSize       = 64 << 20
 	// unusableSuffix is added to the name of a file that could not be read, so that it is not overwritten.
 	unusableSuffix = ".unusable"
 )
@@ -55,22 +58,34 @@ type File struct {
 	o                    Options
 	writeErr, restoreErr problem.Latest
 
-	mu       sync.Mutex // held during a write
-	current  bool       // The file holds the store's records as of revision.
+	// owned ends with Run. A stalled write must not replace the file afterwards, because the next process may have written it.
+	owned  context.Context
+	disown context.CancelFunc
+
+	writes   *diskjob.Runner // It runs replace.
+	lookups  *diskjob.Runner // It looks for the file with unusableSuffix.
+	saved    atomic.Pointer[version]
+	unusable bool // The file could not be read, and has not been moved aside yet. After Load, only replace uses it.
+}
+
+// version says which records the file holds.
+type version struct {
+	complete bool // The latest write has succeeded, so the file holds the store's records as of revision.
 	revision uint64
-	savedAt  time.Time
-	unusable bool // The file could not be read, and has not been moved aside yet.
-	stopped  bool
+	at       time.Time
 }
 
 // New returns a file that has been neither read nor written.
-func New(o Options) *File { return &File{o: o} }
+func New(o Options) *File {
+	f := &File{o: o, writes: diskjob.NewRunner(diskjob.SaveTimeout), lookups: diskjob.NewRunner(lookupTimeout)}
+	f.owned, f.disown = context.WithCancel(context.Background())
+	f.saved.Store(&version{})
+	return f
+}
 
 // Load merges the file into the store. A missing file is normal. Any other problem is logged, and the file is renamed before the first
-// write: an edge that serves without its drains is better than one that does not start.
+// write: an edge that serves without its drains is better than one that does not start. Call Load before Run and Save.
 func (f *File) Load() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	data, err := read(f.o.Path)
 	if err == nil {
 		err = f.o.Store.Restore(data, time.Now())
@@ -98,8 +113,8 @@ func read(path string) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
-// Save returns when the file holds all changes that were made before the call. After an error the previous file is unchanged, and Run
-// keeps trying. A nil File returns [ErrNoFile].
+// Save returns when the file holds all changes that were made before the call. It fails if the disk stalls for
+// [diskjob.SaveTimeout]. After an error Run keeps trying. A nil File returns [ErrNoFile].
 func (f *File) Save() error {
 	if f == nil {
 		return ErrNoFile
@@ -154,7 +169,11 @@ func (f *File) Problem() error {
 	if !found {
 		return nil
 	}
-	if _, err := os.Lstat(kept); err != nil {
+	err := f.lookups.Do(func() error {
+		_, err := os.Lstat(kept)
+		return err
+	})
+	if removed := err != nil && !errors.Is(err, diskjob.ErrStalled); removed {
 		return nil
 	}
 	return unusable.WithRemedy("repeat the commands that are missing, and then remove " + kept)
@@ -167,9 +186,7 @@ func (f *File) stop() {
 		f.report(f.write(anyLifetime), nil)
 	default:
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.stopped = true
+	f.disown()
 }
 
 // report logs the result of a write if it differs from the previous one, and returns it.
@@ -183,22 +200,42 @@ func (f *File) report(err, previous error) error {
 	return f.writeErr.Set(err)
 }
 
-// write replaces the file if a record has changed or the system clock has been set. Changes of secrets, which are never saved, and of
-// records that will be forgotten within minLifetime do not count.
+// write replaces the file if it is outdated. A write that stalls counts as failed, but goes on in the background.
 func (f *File) write(minLifetime time.Duration) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.stopped {
+	if f.owned.Err() != nil {
 		return errNotOwner
 	}
-	now := time.Now()
-	changed, revision := f.o.Store.Since(f.revision, now)
-	matters := func(r records.Record) bool { return !r.Secret && r.Remembered.Sub(now) > minLifetime }
-	clockWasSet := records.ClockStep(f.savedAt, now) != 0
-	if f.current && !clockWasSet && !slices.ContainsFunc(changed, matters) {
+	if _, outdated := f.outdated(minLifetime, time.Now()); !outdated {
 		return nil
 	}
-	f.current = false
+	err := f.writes.Do(f.replace)
+	if errors.Is(err, diskjob.ErrStalled) {
+		return fmt.Errorf("%w; check that disk, or set state_file", err)
+	}
+	return err
+}
+
+// outdated reports whether a record has changed or the system clock has been set since the last write. Changes of secrets, which are never
+// saved, and of records that will be forgotten within minLifetime do not count. It also returns the store's revision.
+func (f *File) outdated(minLifetime time.Duration, now time.Time) (revision uint64, outdated bool) {
+	saved := f.saved.Load()
+	changed, revision := f.o.Store.Since(saved.revision, now)
+	matters := func(r records.Record) bool { return !r.Secret && r.Remembered.Sub(now) > minLifetime }
+	clockWasSet := records.ClockStep(saved.at, now) != 0
+	return revision, !saved.complete || clockWasSet || slices.ContainsFunc(changed, matters)
+}
+
+// replace is the job of f.writes. It does nothing if the previous job has already saved the change.
+func (f *File) replace() error {
+	now := time.Now()
+	revision, outdated := f.outdated(anyLifetime, now)
+	if !outdated {
+		return nil
+	}
+	if f.owned.Err() != nil {
+		return errNotOwner
+	}
+	f.saved.Store(&version{})
 	if f.unusable {
 		if err := os.Rename(f.o.Path, f.o.Path+unusableSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return withRemedy(err)
@@ -206,10 +243,10 @@ func (f *File) write(minLifetime time.Duration) error {
 		f.unusable = false
 	}
 	const withSecrets = false
-	if err := atomicfile.Write(f.o.Path, f.o.Store.Snapshot(now, withSecrets)); err != nil {
+	if err := atomicfile.WriteContext(f.owned, f.o.Path, f.o.Store.Snapshot(now, withSecrets)); err != nil {
 		return withRemedy(err)
 	}
-	f.current, f.revision, f.savedAt = true, revision, now
+	f.saved.Store(&version{complete: true, revision: revision, at: now})
 	return nil
 }
 

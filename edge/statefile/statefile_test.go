@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -161,6 +162,73 @@ func TestAFailedWriteIsReportedOnceAndRetried(t *testing.T) {
 		wantSaved(t, path, "a")
 		if log := p.log.String(); strings.Count(log, "cannot be written") != 1 || !strings.Contains(log, "can be written again") {
 			t.Errorf("log: %s", log)
+		}
+	})
+}
+
+// stall makes the jobs of r wait until resume is called.
+func stall(r *diskjob.Runner) (resume func()) {
+	responds := make(chan struct{})
+	go r.Do(func() error { <-responds; return nil })
+	synctest.Wait()
+	return func() { close(responds); synctest.Wait() }
+}
+
+func TestAStalledWriteIsReportedLikeAFailedOneAfterTenSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "state")
+		p, stop := startProcess(t, path)
+		defer stop()
+		resume := stall(p.writes)
+		p.store(records.Record{Key: "a"}, time.Hour)
+		synctest.Sleep(9 * time.Second)
+		must.Succeed(t, p.Problem())
+		if err := p.Save(); !errors.Is(err, diskjob.ErrStalled) {
+			t.Errorf("Save returned %v", err)
+		}
+		synctest.Wait()
+		if found := problem.In(p.Problem()); len(found) != 1 || found[0].Kind != problem.StateNotSaved {
+			t.Errorf("the problems are %v, want %s", found, problem.StateNotSaved)
+		}
+		synctest.Sleep(time.Minute)
+		resume()
+		wantSaved(t, path, "a")
+		synctest.Sleep(writeInterval)
+		must.Succeed(t, p.Problem())
+		if log := p.log.String(); strings.Count(log, "cannot be written") != 1 || !strings.Contains(log, "can be written again") {
+			t.Errorf("log: %s", log)
+		}
+	})
+}
+
+func TestAStalledWriteNeitherHoldsUpAnUpgradeNorOverwritesTheNextProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "state")
+		previous, stopPrevious := startProcess(t, path)
+		resume := stall(previous.writes)
+		previous.store(records.Record{Key: "previous"}, time.Hour)
+		stopPrevious()
+		synctest.Sleep(diskjob.SaveTimeout)
+		if err := previous.Save(); !errors.Is(err, errNotOwner) {
+			t.Errorf("Save after the release returned %v", err)
+		}
+		next, stopNext := startProcess(t, path)
+		next.store(records.Record{Key: "next"}, time.Hour)
+		stopNext()
+		resume()
+		wantSaved(t, path, "next")
+	})
+}
+
+func TestProblemKeepsReportingACorruptFileWhileTheDiskStalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "state")
+		must.Succeed(t, os.WriteFile(path, []byte("corrupt"), 0o600))
+		p, stop := startProcess(t, path)
+		defer stop()
+		defer stall(p.lookups)()
+		if found := problem.In(p.Problem()); len(found) != 1 || found[0].Kind != problem.FileUnusable {
+			t.Errorf("the problems are %v, want %s", found, problem.FileUnusable)
 		}
 	})
 }

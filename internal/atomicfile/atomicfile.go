@@ -4,6 +4,7 @@
 package atomicfile
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 
@@ -11,7 +12,17 @@ import (
 )
 
 // Write replaces the file at path, or creates it. If the data cannot be written, the previous file is unchanged.
-func Write(path string, data []byte) error { return publish(path, data, os.Rename) }
+func Write(path string, data []byte) error { return WriteContext(context.Background(), path, data) }
+
+// WriteContext is like Write, but leaves the previous file if ctx ends before the disk has stored the data. It does not return any sooner.
+func WriteContext(ctx context.Context, path string, data []byte) error {
+	return publish(path, data, func(temp, path string) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return os.Rename(temp, path)
+	})
+}
 
 // Create is like Write, but fails with [fs.ErrExist] if the file exists, even if another process has only just created it.
 func Create(path string, data []byte) error { return publish(path, data, os.Link) }

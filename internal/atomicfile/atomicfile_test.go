@@ -1,6 +1,7 @@
 package atomicfile
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -49,4 +50,17 @@ func TestErrorsDoNotNameTheTemporaryFile(t *testing.T) {
 	if !errors.Is(err, fs.ErrNotExist) || strings.Contains(err.Error(), "/") {
 		t.Errorf("Write returned %v", err)
 	}
+}
+
+func TestWriteContextKeepsTheFileAfterItsContextHasEnded(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "state")
+	if err := Write(path, []byte("current")); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := WriteContext(ctx, path, []byte("outdated")); !errors.Is(err, context.Canceled) {
+		t.Errorf("WriteContext returned %v", err)
+	}
+	wantOnly(t, path, "current")
 }
