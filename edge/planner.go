@@ -30,7 +30,7 @@ type planner struct {
 func (p *planner) prepare() error {
 	return untilError(
 		p.useAccessLog, p.useStateFile, p.useGossip, p.useACME, p.useUpstreams, p.useListeners, p.useReadiness, p.useHookGate, p.useDelivery,
-		p.useMaintenance, p.useSockets, p.useAdmin, p.useDestinations, p.useAutoReload,
+		p.useMaintenance, p.useSockets, p.useAdmin, p.useDestinations, p.useAutoReload, p.useLeftoverRemoval,
 	)
 }
 

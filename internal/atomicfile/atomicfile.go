@@ -30,13 +30,16 @@ func Create(path string, data []byte) error { return publish(path, data, os.Link
 // publish writes data to a temporary file beside path, and calls install to give the file its real name.
 func publish(path string, data []byte, install func(temp, path string) error) error {
 	dir := filepath.Dir(path)
-	temp, err := os.CreateTemp(dir, ".mqedge-*") // with mode 0600
+	temp, err := createTemp(dir)
 	if err != nil {
 		return fileerror.Cause(err)
 	}
+	defer temp.Close() // Only now may [RemoveLeftovers] take the file. Sync has already reported any write error.
 	defer os.Remove(temp.Name())
-	_, err = temp.Write(data)
-	if err = syncAndClose(temp, err); err != nil {
+	if _, err := temp.Write(data); err != nil {
+		return fileerror.Cause(err)
+	}
+	if err := temp.Sync(); err != nil {
 		return fileerror.Cause(err)
 	}
 	if err := install(temp.Name(), path); err != nil {
@@ -45,18 +48,8 @@ func publish(path string, data []byte, install func(temp, path string) error) er
 	// Syncing the directory makes the new name survive a power failure. Some file systems and permissions do not allow that, and the
 	// file is in place anyway.
 	if d, err := os.Open(dir); err == nil {
-		_ = syncAndClose(d, nil)
+		_ = d.Sync()
+		_ = d.Close()
 	}
 	return nil
-}
-
-// syncAndClose closes f, and syncs it first unless err, from an earlier step, is set. It returns the first error.
-func syncAndClose(f *os.File, err error) error {
-	if err == nil {
-		err = f.Sync()
-	}
-	if closeErr := f.Close(); err == nil {
-		err = closeErr
-	}
-	return err
 }

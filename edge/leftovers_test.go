@@ -1,0 +1,48 @@
+package edge
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testwait"
+)
+
+func TestAStartRemovesTheTemporaryFileOfACrash(t *testing.T) {
+	dir := t.TempDir()
+	leftover := filepath.Join(dir, ".mqedge-123456789")
+	must.Succeed(t, os.WriteFile(leftover, nil, 0o600))
+	startEdge(t, fmt.Sprintf(`
+admin: {bind: ""}
+state_file: %s/records
+listeners: {a: {bind: 127.0.0.1:0, protocol: tcp, upstream: echo}}
+upstreams: {echo: {endpoints: [{address: ECHO}]}}
+`, dir), Options{})
+	testwait.Until(t, "the leftover is removed", func() bool {
+		_, err := os.Stat(leftover)
+		return errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+func TestStateDirectoriesHasTheDirectoryOfEachWrittenFile(t *testing.T) {
+	c := &configs.Config{
+		StateFile: "/records/file",
+		Gossip:    &configs.Gossip{StateFile: "/gossip/file"},
+		Upstreams: map[string]*configs.Upstream{"plain": {}, "hooks": {ExHook: &configs.ExHook{StateFile: "/hooks/file"}}},
+		Listeners: map[string]*configs.Listener{
+			"plain":   {},
+			"tickets": {TLS: &configs.TLS{TicketKeysFile: "/tickets/file"}},
+			"acme":    {TLS: &configs.TLS{ACME: &configs.ACME{StateDir: "/acme"}}},
+		},
+	}
+	want := []string{"/acme", "/gossip", "/hooks", "/records", "/tickets"}
+	if got := stateDirectories(c, ""); !slices.Equal(got, want) {
+		t.Errorf("directories = %q, want %q", got, want)
+	}
+}
