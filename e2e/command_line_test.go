@@ -79,7 +79,7 @@ upstreams: {emqx: {endpoints: %s}}
 	if _, errs, code := run(t, "reopen", "--admin", e.admin); code != 1 || !strings.Contains(errs, "is a directory") {
 		t.Errorf("%d %s", code, errs)
 	}
-	if out, errs, code := run(t, "stop", "--admin", e.admin); code != 0 || out != "stopped\n" {
+	if out, errs, code := run(t, "stop", "--admin", e.admin); code != 0 || out != "stopped\n" || strings.Contains(errs, "note:") {
 		t.Errorf("%d %s%s", code, out, errs)
 	}
 	if code := e.exit(); code != 0 {

@@ -45,7 +45,7 @@ var defaults = []struct{ key, section string }{
 	{"drain:", "drain: {over: 0s}\n"},
 }
 
-// reservedAdmin returns an admin section for a test that waits until that address is closed, as `mqedge stop` does.
+// reservedAdmin returns an admin section for a test that sends a request after that address has closed, as `mqedge stop` does.
 func reservedAdmin(t testing.TB) string {
 	return fmt.Sprintf("admin: {bind: %q}\n", testport.Reserve(t))
 }

@@ -87,7 +87,7 @@ func TestLongAStalledStateDiskIsAProblemAndDoesNotHoldUpTheStop(t *testing.T) {
 	t.Parallel()
 	disk := newStallableDisk(t)
 	file := disk.dir + "/records"
-	e := start(t, fmt.Sprintf(logged, "", "$status", endpoints(startFake(t, acknowledge).address()))+"state_file: "+file)
+	e := start(t, reservedAdmin(t)+fmt.Sprintf(logged, "", "$status", endpoints(startFake(t, acknowledge).address()))+"state_file: "+file)
 	awaitText(t, file)
 	disk.stall()
 	e.wantOutput("kick --username acme --for 1h --yes", 0, "blocked until", "the disk does not respond")

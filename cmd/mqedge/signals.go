@@ -44,13 +44,16 @@ has exited. Ctrl-C only stops the waiting: mqedge continues to shut down.
 Under systemd, use systemctl stop mqedge instead. In a container, stop the container.
 Otherwise the supervisor may restart mqedge after it has exited.
 
-Exit codes: 0 mqedge has exited, 1 mqedge did not respond.`,
+Exit codes: 0 mqedge has exited, 1 mqedge did not respond, or may still be running.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.runWithSignalHint(cmd, "TERM", func(ctx context.Context, c *admin.Client) error {
-				err := c.Stop(ctx, func(n int) { fmt.Fprintln(cmd.ErrOrStderr(), "draining:", count(n, "connection")) })
+				sawExit, err := c.Stop(ctx, func(n int) { fmt.Fprintln(cmd.ErrOrStderr(), "draining:", count(n, "connection")) })
 				if err != nil {
 					return err
+				}
+				if !sawExit {
+					fmt.Fprintln(cmd.ErrOrStderr(), "note: mqedge has closed its admin address; an older mqedge or a proxy cannot show the exit itself")
 				}
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), "stopped")
 				return err

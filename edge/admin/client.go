@@ -177,13 +177,21 @@ type response struct {
 	body   []byte
 }
 
-func (c *Client) do(ctx context.Context, method, path string) (response, error) {
+func (c *Client) newRequest(ctx context.Context, method, path string) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+c.addr+path, nil)
 	if err != nil {
-		return response{}, fmt.Errorf("%q is not a valid admin address: write host:port", c.addr)
+		return nil, fmt.Errorf("%q is not a valid admin address: write host:port", c.addr)
 	}
 	if c.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.Token)
+	}
+	return r, nil
+}
+
+func (c *Client) do(ctx context.Context, method, path string) (response, error) {
+	r, err := c.newRequest(ctx, method, path)
+	if err != nil {
+		return response{}, err
 	}
 	// This transport ignores HTTP_PROXY, and leaves no idle connection open.
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: resolve.Dialer{Timeout: c.Timeout}.DialContext}
@@ -192,6 +200,10 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 	if err != nil {
 		return response{}, c.transportError(method, err)
 	}
+	return c.readResponse(method, resp)
+}
+
+func (c *Client) readResponse(method string, resp *http.Response) (response, error) {
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
 	if err != nil {

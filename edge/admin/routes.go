@@ -160,7 +160,7 @@ func (s *Server) routes(g *guard) map[string]methods {
 	route("/api/v1/reload", methods{http.MethodPost: s.reload})
 	route("/api/v1/upgrade", methods{http.MethodPost: s.upgrade})
 	route("/api/v1/reopen", methods{http.MethodPost: s.reopen})
-	route("/api/v1/stop", methods{http.MethodPost: s.stop})
+	route(stopPath, methods{http.MethodPost: s.stop})
 	route("/api/v1/listeners/{listener}/routes/{upstream}", methods{http.MethodPost: s.setShare})
 	snapshotRoute("/api/v1/drains", func() any { return src.Drains() })
 	route("/api/v1/blocked", methods{
@@ -322,11 +322,13 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 		writeError(w, http.StatusInternalServerError, fmt.Sprintf("the response cannot be encoded as JSON: %v", err))
 		return
 	}
+	body = append(body, '\n')
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(status)
-	_, _ = w.Write(append(body, '\n'))
+	_, _ = w.Write(body)
 }
 
 // writeResult responds with the result of a command, or with the reason why it was not carried out.
