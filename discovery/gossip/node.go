@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/records"
 )
@@ -131,7 +132,7 @@ func New(o Options) (*Node, error) {
 	n.joiner = &joiner{o: n.o, aliveCount: n.membership.aliveCount.Load, joined: make(chan struct{})}
 	n.snapshots = &snapshots{label: o.Label, catalog: n.catalog, membership: n.membership, replica: n.replica}
 	handoverState := o.Predecessor.Known
-	n.stateFile = &stateFile{path: o.StateFile, inherited: handoverState, log: n.log}
+	n.stateFile = &stateFile{path: o.StateFile, inherited: handoverState, log: n.log, disk: diskjob.NewRunner(diskjob.SaveTimeout)}
 	return n, nil
 }
 

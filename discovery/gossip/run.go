@@ -53,7 +53,7 @@ func (n *Node) Run(ctx context.Context) error {
 	wg.Go(func() { n.locateForeign(working) })
 	wg.Go(func() { n.inbox.deliver(working) })
 	if n.o.StateFile != "" {
-		wg.Go(func() { n.stateFile.saveRegularly(working, n.save) })
+		wg.Go(func() { n.keepSaved(working) })
 	}
 	n.loop(ctx, changed)
 	n.relayRecords(time.Now()) // The last write of the state file must include the latest changes.

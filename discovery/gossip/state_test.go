@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
@@ -84,7 +85,7 @@ func TestARecordThatIsWrittenDuringAStopIsSaved(t *testing.T) {
 			n := m.start(t, o)
 			<-n.Joined()
 			synctest.Wait()
-			must.Succeed(t, n.save())
+			must.Succeed(t, n.save(t.Context()))
 
 			n.mu.Lock() // The node cannot notice the record before it notices the stop.
 			n.end()
@@ -195,6 +196,18 @@ func TestAStateFileThatCannotBeWrittenIsAProblemUntilItIsWritten(t *testing.T) {
 		announce(t, m.start(t, Options{Name: "agent", Join: join(n)}), at("emqx", "10.0.0.1:1883")...)
 		hasProblem(t, n, "gossip.state_file cannot be written")
 		must.Succeed(t, os.Mkdir(dir, 0o700))
+		hasProblem(t, n, "")
+	})
+}
+
+func TestAStalledStateFileIsAProblemUntilItIsWritten(t *testing.T) {
+	inMemory(t, func(t *testing.T, m *memory) {
+		n, responds := m.start(t, Options{StateFile: filepath.Join(t.TempDir(), "state")}), make(chan struct{})
+		go n.stateFile.disk.Do(func() error { <-responds; return nil })
+		announce(t, m.start(t, Options{Name: "agent", Join: join(n)}), at("emqx", "10.0.0.1:1883")...)
+		synctest.Sleep(diskjob.SaveTimeout)
+		hasProblem(t, n, "the disk does not respond")
+		close(responds)
 		hasProblem(t, n, "")
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -20,6 +21,7 @@ type stateFile struct {
 	path      string // It is empty if there is no file.
 	inherited []byte // See [Predecessor].Known.
 	log       *slog.Logger
+	disk      *diskjob.Runner // It writes the file.
 	written   problem.Latest
 }
 
@@ -94,8 +96,16 @@ func (f *stateFile) saveRegularly(ctx context.Context, save func() error) {
 	}
 }
 
+// keepSaved writes the state file until ctx ends. A write that is still stalled by then is dropped, because the next node or process may
+// have written the file.
+func (n *Node) keepSaved(ctx context.Context) {
+	owned, disown := context.WithCancel(context.WithoutCancel(ctx))
+	defer disown()
+	n.stateFile.saveRegularly(ctx, func() error { return n.save(owned) })
+}
+
 // save writes the state file if something has changed, or if the previous write has failed.
-func (n *Node) save() error {
+func (n *Node) save(owned context.Context) error {
 	now := time.Now()
 	n.mu.Lock()
 	if !n.schedule.unsaved {
@@ -106,7 +116,7 @@ func (n *Node) save() error {
 	const withSecrets = false
 	saved := n.snapshots.take(now, withSecrets)
 	n.mu.Unlock()
-	err := n.stateFile.write(saved)
+	err := n.stateFile.write(owned, saved)
 	if err != nil {
 		n.mu.Lock()
 		n.schedule.unsaved = true
@@ -115,11 +125,11 @@ func (n *Node) save() error {
 	return err
 }
 
-// write replaces the file atomically.
-func (f *stateFile) write(saved savedState) error {
+// write replaces the file atomically, unless owned ends first. A write that stalls counts as failed, but goes on in the background.
+func (f *stateFile) write(owned context.Context, saved savedState) error {
 	data, err := json.Marshal(saved)
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(f.path, data)
+	return f.disk.Do(func() error { return atomicfile.WriteContext(owned, f.path, data) })
 }

@@ -103,7 +103,7 @@ func TestSecretsThatAreSharedGoToTheSuccessorAndToNoFile(t *testing.T) {
 	holds(t, edge, "tickets", "1=secret")
 	write(t, edge, drain("k", ""), time.Hour)
 	edge.relayRecords(time.Now())
-	must.Succeed(t, edge.save())
+	must.Succeed(t, edge.save(t.Context()))
 	if saved, err := os.ReadFile(o.StateFile); err != nil || !bytes.Contains(saved, []byte(`"drain"`)) || bytes.Contains(saved, []byte(`"tickets"`)) {
 		t.Errorf("the file says %s, %v", saved, err)
 	}
