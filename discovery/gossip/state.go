@@ -138,6 +138,22 @@ func (sn *snapshots) restoreSets(now time.Time) {
 	sn.savedSets = nil
 }
 
+// dropSetsExcept drops the restored sets that a later state no longer has, because their members have left or were replaced. It keeps the
+// set of an earlier process at this node's address, which only this node's own set may replace.
+func (sn *snapshots) dropSetsExcept(latest []savedSet) {
+	remaining := make(map[string]bool, len(latest))
+	for _, s := range latest {
+		remaining[s.Origin] = true
+	}
+	for origin, s := range sn.catalog.sets {
+		m := sn.catalog.members[origin]
+		hasOwnAddress := m != nil && m.Addr == sn.catalog.ownAddr
+		if !remaining[origin] && !hasOwnAddress {
+			sn.catalog.dropSet(s)
+		}
+	}
+}
+
 // take returns the state to save. It omits this process's own set, and members that have left or were replaced.
 func (sn *snapshots) take(now time.Time, withSecrets bool) savedState {
 	saved := savedState{Format: format, Saved: now, Label: &sn.label}

@@ -60,6 +60,7 @@ func (n *Node) CatchUp(latest []byte) error {
 	// The views must have seen the earlier sets. Otherwise they could not list an endpoint that was withdrawn meanwhile as Left.
 	n.snapshots.restoreSets(now)
 	n.views.refresh(now)
+	n.snapshots.dropSetsExcept(saved.Sets)
 	n.snapshots.restore(saved, now)
 	n.snapshots.restoreSets(now)
 	n.views.refresh(now)

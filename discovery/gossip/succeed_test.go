@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -93,6 +94,31 @@ func TestWhatThePredecessorKnewIsThereBeforeAnybodyAnswers(t *testing.T) {
 		}
 		return ""
 	})
+}
+
+func TestCatchUpAppliesWhatThePredecessorHasLearnedMeanwhile(t *testing.T) {
+	edge := start(t, Options{Name: "edge"})
+	staying, leaving := start(t, Options{Name: "staying", Join: join(edge)}), start(t, Options{Name: "leaving", Join: join(edge)})
+	announce(t, staying, at("emqx", "10.0.0.1:1883", "10.0.0.2:1883")...)
+	announce(t, leaving, at("emqx", "10.0.0.3:1883")...)
+	sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883", "10.0.0.3:1883")
+	next := restored(t, Options{Name: "edge", Predecessor: Predecessor{Known: must.Value(edge.Known())(t)}})
+	next.Endpoints("emqx") // A source watches the service from the start.
+
+	announce(t, staying, at("emqx", "10.0.0.1:1883", "10.0.0.4:1883")...)
+	must.Succeed(t, leaving.Leave(t.Context()))
+	want := []string{"10.0.0.1:1883 in use", "10.0.0.2:1883 left", "10.0.0.3:1883 left", "10.0.0.4:1883 in use"}
+	describe := func(n *Node) (all []string) {
+		for _, e := range n.Endpoints("emqx") {
+			all = append(all, e.Addr+map[bool]string{true: " left", false: " in use"}[e.State == Left])
+		}
+		return all
+	}
+	testwait.Until(t, "the predecessor knows the changes", func() bool { return slices.Equal(describe(edge.Node), want) })
+	must.Succeed(t, next.CatchUp(must.Value(edge.Known())(t)))
+	if got := describe(next); !slices.Equal(got, want) {
+		t.Errorf("endpoints = %q, want %q", got, want)
+	}
 }
 
 func TestSecretsThatAreSharedGoToTheSuccessorAndToNoFile(t *testing.T) {
