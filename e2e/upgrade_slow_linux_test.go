@@ -187,3 +187,18 @@ func TestLongAPausedNewContainerKeepsItsDevices(t *testing.T) {
 	expectExit(old, 0)
 	must.Succeed(t, d.ping())
 }
+
+func TestLongStopDuringAnUpgradeWaitsForTheNewProcessToo(t *testing.T) {
+	t.Parallel()
+	l := startUpgradable(t, reservedAdmin(t)+fmt.Sprintf(upgrading, "3s", endpoints(startFake(t, acknowledge).address()), ""))
+	crowd(t, l.edge, 20)
+	dial(t, l.addr("mqtt")) // This silent client keeps the handover open for some seconds.
+	l.awaitActive("mqtt", 21)
+	l.kill(syscall.SIGUSR2)
+	l.awaitMetric(`mqedge_upgrade_connections{result="moved"}`, 20)
+	l.wantOutput("stop", 0, "stopped")
+	if _, _, err := l.request("GET", "/livez", ""); err == nil {
+		t.Error("a process still responds after stop has returned")
+	}
+	l.upgraded()
+}

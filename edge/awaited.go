@@ -25,8 +25,6 @@ const (
 	otherProcessTimeout = 5 * time.Second
 	// readyzTimeout limits a request to the other process.
 	readyzTimeout = time.Second
-	// reasonDraining is the response of a draining process to /readyz. Other processes, of any version, have only this text to go on.
-	reasonDraining = "draining"
 	// remindEvery is the time between two log messages about addresses that are still taken.
 	remindEvery = time.Minute
 )
@@ -162,7 +160,7 @@ func answersDraining(addr string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), readyzTimeout)
 	defer cancel()
 	var notReady *admin.NotReadyError
-	return errors.As(admin.NewClient(addr).Health(ctx), &notReady) && notReady.Reason == reasonDraining
+	return errors.As(admin.NewClient(addr).Health(ctx), &notReady) && notReady.Reason == admin.ReasonDraining
 }
 
 // claim listens on the awaited addresses as they become free, until it has all of them or the process drains.

@@ -16,6 +16,9 @@ import (
 	"github.com/mqedge/mqedge/internal/resolve"
 )
 
+// ReasonDraining is why a process that is stopping is not ready. Other processes, of any version, have only this text to go on.
+const ReasonDraining = "draining"
+
 const (
 	stopPath = "/api/v1/stop"
 	// stopPollInterval is how often [Client.Stop] requests the status.
@@ -59,21 +62,15 @@ func (c *Client) Stop(ctx context.Context, progress func(connections int)) (sawE
 	if err != nil {
 		return false, err
 	}
-	conn, err := resolve.Dialer{Timeout: c.Timeout}.DialContext(ctx, "tcp", c.addr)
-	if err != nil {
-		return false, c.transportError(http.MethodPost, err)
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	openUntilExit, err := c.requestStop(ctx, conn)
-	if err != nil {
-		return false, cmp.Or(ctx.Err(), err)
-	}
 	p := &stoppingProcess{client: c, started: before.Version.Started, progress: progress}
-	if openUntilExit && p.awaitExit(ctx, conn) {
-		return true, nil
+	if sawExit, err = p.stop(ctx); err != nil || p.successor == nil {
+		return sawExit, err
 	}
-	return false, p.awaitAddressReleased(ctx)
+	// The process was in the middle of an upgrade, and has passed the stop on with its clients.
+	if sawExit, err = p.successor.stop(ctx); isAddressClosed(err) {
+		return false, nil
+	}
+	return sawExit, err
 }
 
 // requestStop sends the request itself, because an [http.Client] would close the connection after the response.
@@ -98,12 +95,33 @@ func (c *Client) requestStop(ctx context.Context, conn net.Conn) (openUntilExit 
 	return got.header.Get(untilExitHeader) == untilExit, c.commandError(got, stopPath)
 }
 
-// stoppingProcess follows a process that has accepted a request to stop.
+// stoppingProcess stops a process, and follows it until it has ended.
 type stoppingProcess struct {
 	client   *Client
 	started  time.Time // It tells this process from a later one at the same address.
 	progress func(connections int)
 	reported int
+
+	successor *stoppingProcess // It is set if the new process of an upgrade responds instead, and is stopping too.
+}
+
+// stop implements [Client.Stop] for one process. It does no harm if that process is already stopping.
+func (p *stoppingProcess) stop(ctx context.Context) (sawExit bool, err error) {
+	c := p.client
+	conn, err := resolve.Dialer{Timeout: c.Timeout}.DialContext(ctx, "tcp", c.addr)
+	if err != nil {
+		return false, c.transportError(http.MethodPost, err)
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	openUntilExit, err := c.requestStop(ctx, conn)
+	if err != nil {
+		return false, cmp.Or(ctx.Err(), err)
+	}
+	if openUntilExit && p.awaitExit(ctx, conn) {
+		return true, nil
+	}
+	return false, p.awaitAddressReleased(ctx)
 }
 
 // awaitExit waits until the connection ends, and reports whether the exit of the process has ended it.
@@ -142,8 +160,14 @@ func (p *stoppingProcess) awaitAddressReleased(ctx context.Context) error {
 // poll requests the status, and reports the progress. It returns false without an error if another process responds.
 func (p *stoppingProcess) poll(ctx context.Context) (responds bool, err error) {
 	s, err := p.client.Status(ctx)
-	if err != nil || !s.Version.Started.Equal(p.started) {
+	if err != nil {
 		return false, err
+	}
+	if !s.Version.Started.Equal(p.started) {
+		if s.Upgrade != nil && s.Reason == ReasonDraining {
+			p.successor = &stoppingProcess{client: p.client, started: s.Version.Started, progress: p.progress}
+		}
+		return false, nil
 	}
 	connections := 0
 	for _, l := range s.Listeners {
