@@ -10,9 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/net/http2"
+
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 // dialUploader connects a client, and returns the size of a body that it cannot leave in the buffers of the kernel. At full size the body
@@ -109,4 +112,28 @@ func TestAnUploadThatStopsAfterItsResponseIsClosed(t *testing.T) {
 	send(t, client, []byte("POST / HTTP/1.1\r\nHost: app\r\nContent-Length: 1000\r\n\r\nthe beginning"))
 	receiveEnd(t, client)
 	testwait.Until(t, "the connection has ended", func() bool { return r.Stats().Active == 0 })
+}
+
+// A slow client begins a request before it has read GOAWAY. After a reset its write would fail, and it would not repeat the request.
+func TestAnHTTP2ClientMayStillSendAfterAGracefulClose(t *testing.T) {
+	t.Parallel()
+	r := newWebRig(t, settingsForHTTP2(t), application(t, func(http.ResponseWriter, *http.Request) {}))
+	raw, lateSize := r.dialUploader(t)
+	config := clientTLS(t)
+	config.NextProtos = []string{"h2"}
+	client := tlsClient(t, raw, config)
+	send(t, client, []byte(http2Preface))
+	frames := http2.NewFramer(client, client)
+	must.Succeed(t, frames.WriteSettings())
+	writeRequest(t, frames, "GET", "/")
+	r.lines(t, 1)
+	r.closeEach(reason.Shutdown, 0)
+	sawGoAway := false
+	for f, err := frames.ReadFrame(); err == nil; f, err = frames.ReadFrame() {
+		sawGoAway = sawGoAway || f.Header().Type == http2.FrameGoAway
+	}
+	if _, err := client.Write(make([]byte, lateSize)); err != nil || !sawGoAway {
+		t.Errorf("GOAWAY %v, late write %v; want GOAWAY and no error", sawGoAway, err)
+	}
+	client.Close()
 }

@@ -138,6 +138,14 @@ func (c *Conn) goAway() {
 	c.http2.Shutdown(ctx)
 }
 
+// expectsRequestAfterGoAway reports whether a graceful close of an HTTP/2 connection must allow for a request that crosses the GOAWAY.
+// net/http closes a second after GOAWAY. A slower client would get a reset for its request, instead of repeating it on a new connection.
+func (c *Conn) expectsRequestAfterGoAway() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.http2 != nil && c.closing && c.idleWait > 0
+}
+
 func (c *Conn) closeIdle() {
 	c.mu.Lock()
 	idle := c.idle

@@ -89,7 +89,7 @@ func (w *wire) CloseWrite() error {
 // and discards input for a while. Unread input would cause a TCP reset, which could destroy the response. [Conn.closeNow] does not linger,
 // and interrupts a Close that does.
 func (w *wire) Close() error {
-	if w.parent.mustLinger.Load() {
+	if w.parent.mustLinger.Load() || w.parent.expectsRequestAfterGoAway() {
 		w.parent.guardAgainstPanic(func() {
 			w.limitWrite()
 			relay.Linger(w.Conn)
