@@ -117,8 +117,7 @@ func (d *demo) withdrawBroker(ctx context.Context) {
 		return
 	}
 	d.screen.logf("The agent withdraws broker %d, with %d devices on it.", addedBroker+1, len(leaving))
-	var departures []time.Duration
-	stall := longestStall(func() { departures = d.awaitDepartures(ctx, addedBroker, leaving, began) })
+	departures := d.awaitDepartures(ctx, addedBroker, leaving, began)
 	if ctx.Err() != nil {
 		return
 	}
@@ -127,7 +126,7 @@ func (d *demo) withdrawBroker(ctx context.Context) {
 	others := fleetSize - len(leaving)
 	kept := countUndisturbed(before, now, leaving) // Without the devices that had to leave.
 	movedLive := countUndisturbed(before, now, nil) - kept
-	pace := newPace(departures, d.plan.drainOver, stall)
+	pace := newPace(departures, d.plan.drainOver)
 	// The edge lists the broker until the clients that the demo's user has connected have left too.
 	isUnlisted := pollUntil(ctx, d.plan.drainOver+timeout, func() bool {
 		s, err := d.front.admin.Status(ctx)

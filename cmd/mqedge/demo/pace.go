@@ -3,7 +3,6 @@ package demo
 import (
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -11,18 +10,18 @@ import (
 type pace struct {
 	over     time.Duration // The time over which the edge should spread them.
 	quarters [4]int        // How many came in each quarter of that time.
-	took     time.Duration // The time from the beginning of the drain to the last departure.
-	stall    time.Duration // The longest time for which the host did not run the demo meanwhile.
+	mostLeft time.Duration // The time from the beginning of the drain until 90% had departed.
 }
 
 // newPace counts the quarters from the first departure, because gossip delays the beginning. Overdue departures count in the last quarter.
-func newPace(sinceBeginning []time.Duration, over, stall time.Duration) pace {
-	p := pace{over: over, stall: stall}
+func newPace(sinceBeginning []time.Duration, over time.Duration) pace {
+	p := pace{over: over}
 	if len(sinceBeginning) == 0 {
 		return p
 	}
-	p.took = slices.Max(sinceBeginning)
-	first := slices.Min(sinceBeginning)
+	sorted := slices.Sorted(slices.Values(sinceBeginning))
+	p.mostLeft = sorted[9*len(sorted)/10]
+	first := sorted[0]
 	for _, t := range sinceBeginning {
 		p.quarters[min(4*(t-first)/over, 3)]++
 	}
@@ -32,42 +31,21 @@ func newPace(sinceBeginning []time.Duration, over, stall time.Duration) pace {
 func (p pace) String() string {
 	n := p.quarters
 	text := fmt.Sprintf("%d, %d, %d and %d in each quarter of %v", n[0], n[1], n[2], n[3], p.over)
-	if p.wasStalled() {
-		text += ", while the busy host paused the demo for " + brief(p.stall)
+	if p.cameLateAndTogether() {
+		text += "; they came late and together, as they do on a busy host"
 	}
 	return text
 }
 
-// isGradual reports whether none of the first three quarters had more than 90% of the departures. The last quarter has no limit, because
-// it also gets the departures that a busy host has delayed. The edge rightly catches up at once after a stall, so then it is enough that
-// the drain did not finish early.
-func (p pace) isGradual() bool {
+// isGradual reports whether the departures were spread, or at least not early. A busy host can delay departures, but never advance them.
+// The edge also holds clients back until the first one has moved, and then catches up. So only an early burst is a fault that a real
+// clock can show. The tests of package evict check the even pace with a simulated clock.
+func (p pace) isGradual() bool { return p.isSpread() || p.cameLateAndTogether() }
+
+// isSpread reports whether no quarter had more than 90% of the departures.
+func (p pace) isSpread() bool {
 	n := p.quarters
-	isSpread := 10*slices.Max(n[:3]) <= 9*(n[0]+n[1]+n[2]+n[3])
-	mayHaveCaughtUp := p.wasStalled() && p.took >= p.over/2
-	return isSpread || mayHaveCaughtUp
+	return 10*slices.Max(n[:]) <= 9*(n[0]+n[1]+n[2]+n[3])
 }
 
-func (p pace) wasStalled() bool { return p.stall >= p.over/4 }
-
-// longestStall calls f, and returns the longest time for which this process did not run meanwhile.
-func longestStall(f func()) (longest time.Duration) {
-	const interval = 10 * time.Millisecond
-	done, last := make(chan struct{}), time.Now()
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(interval):
-			}
-			now := time.Now()
-			longest, last = max(longest, now.Sub(last)), now
-		}
-	})
-	f()
-	close(done)
-	watching.Wait()
-	return max(longest, time.Since(last))
-}
+func (p pace) cameLateAndTogether() bool { return !p.isSpread() && p.mostLeft >= p.over/2 }

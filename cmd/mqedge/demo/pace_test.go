@@ -4,50 +4,32 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
-func TestADrainThatEndsNearlyAllAtOnceIsNotGradual(t *testing.T) {
+func TestAnEvenDrainIsGradualAndOverdueDeparturesCountInItsLastQuarter(t *testing.T) {
 	var times []time.Duration
 	for i := range 48 {
 		times = append(times, time.Second+time.Duration(i)*time.Second/48)
 	}
-	if n := newPace(append(times, 3*time.Second), time.Second, 0).quarters; n != [4]int{12, 12, 12, 13} {
-		t.Errorf("quarters %v", n)
+	p := newPace(append(times, 3*time.Second), time.Second)
+	if want := "12, 12, 12 and 13 in each quarter of 1s"; !p.isGradual() || p.String() != want {
+		t.Errorf("%q: gradual is %t, want %q and true", p, p.isGradual(), want)
 	}
-	for n, want := range map[[4]int]bool{
-		{12, 12, 12, 12}: true, {12, 7, 0, 29}: true, {1, 0, 0, 10}: true, {1, 1, 45, 1}: false, {47, 0, 0, 1}: false, {48, 0, 0, 0}: false,
-	} {
-		if p := (pace{over: time.Second, took: time.Second, quarters: n}); p.isGradual() != want {
-			t.Errorf("%v: gradual is %t, want %t", p, !want, want)
+}
+
+func TestAnEarlyBurstIsNotGradual(t *testing.T) {
+	burst := slices.Repeat([]time.Duration{time.Millisecond}, 47)
+	for _, last := range []time.Duration{time.Millisecond, 400 * time.Millisecond, time.Second} {
+		if p := newPace(append(burst, last), time.Second); p.isGradual() {
+			t.Errorf("%v counts as gradual", p)
 		}
 	}
 }
 
-func TestADrainThatEndsAllAtItsDeadlineIsNotGradual(t *testing.T) {
-	if p := newPace(slices.Repeat([]time.Duration{time.Second}, 48), time.Second, 0); p.isGradual() {
-		t.Errorf("%v counts as gradual", p)
+func TestALateBurstBreaksNoPromiseButIsReported(t *testing.T) {
+	p := newPace(slices.Repeat([]time.Duration{1400 * time.Millisecond}, 12), time.Second)
+	if !p.isGradual() || !strings.Contains(p.String(), "late and together") {
+		t.Errorf("%q: gradual is %t, want true and a mention of the delay", p, p.isGradual())
 	}
-}
-
-func TestAPauseOfTheHostExcusesLateDisconnectsButNotEarlyOnes(t *testing.T) {
-	for at, want := range map[time.Duration]bool{time.Millisecond: false, 2 * time.Second: true} {
-		p := newPace(slices.Repeat([]time.Duration{at}, 11), time.Second, 2*time.Second)
-		if p.isGradual() != want {
-			t.Errorf("with all disconnects after %v, gradual is %t, want %t", at, !want, want)
-		}
-		if !strings.Contains(p.String(), "paused the demo for 2") {
-			t.Errorf("%q does not mention the pause", p)
-		}
-	}
-}
-
-func TestWaitingIsNoPauseOfTheHost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := pace{over: time.Second, stall: longestStall(func() { time.Sleep(time.Second) })}
-		if p.wasStalled() {
-			t.Errorf("a pause of %v was measured", p.stall)
-		}
-	})
 }

@@ -16,15 +16,12 @@ func (d *demo) shutDown() {
 	d.screen.logf("The edge drains, as on SIGTERM: it stops accepting clients, and disconnects the %d devices evenly over %v.",
 		connected, d.plan.drainOver)
 	began := time.Now()
-	var took time.Duration
-	remaining, allClosed := 0, false
-	stall := longestStall(func() {
-		d.front.drain()
-		took = time.Since(began)
-		allClosed = pollUntil(context.Background(), timeout, func() bool {
-			remaining = countConnected(d.fleet.snapshot()) + len(d.cluster.clients())
-			return remaining == 0
-		})
+	d.front.drain()
+	took := time.Since(began)
+	var remaining int
+	allClosed := pollUntil(context.Background(), timeout, func() bool {
+		remaining = countConnected(d.fleet.snapshot()) + len(d.cluster.clients())
+		return remaining == 0
 	})
 	var disconnects []time.Duration
 	for _, s := range d.fleet.snapshot() {
@@ -32,7 +29,7 @@ func (d *demo) shutDown() {
 			disconnects = append(disconnects, s.disconnectedAt.Sub(began))
 		}
 	}
-	pace := newPace(disconnects, d.plan.drainOver, stall)
+	pace := newPace(disconnects, d.plan.drainOver)
 	d.screen.logf("The drain took %s and closed %d connections (%v); %d are left.", brief(took), len(disconnects), pace, remaining)
 	fleetWasStarting := d.promises.tls.outcome == promiseNotReached // The first scene checks TLS once the fleet has connected.
 	if connected == 0 || fleetWasStarting {
