@@ -21,6 +21,9 @@ import (
 // YAML such as {address: x}, which a table shows if it is printed just after a reload.
 var goValue = regexp.MustCompile(`[ =]&?\{\w+([^\w:]|:\S)|map\[|0x[0-9a-f]{8}|<nil>|%!|\.\d{4,}m?s`)
 
+// quotedLog matches the table's line from the edge's log. The edge chooses its format, as in longest_pause=1.2381s.
+var quotedLog = regexp.MustCompile(`(?m)^ +edge's log .*$`)
+
 func TestThePlanHasRoundDurations(t *testing.T) {
 	if p := planFor(14 * time.Second); goValue.MatchString(p.drainOver.String() + p.failTimeout.String()) {
 		t.Errorf("got %+v", p)
@@ -47,7 +50,7 @@ func TestEverythingPromisedComesTrueAndNothingIsLeft(t *testing.T) {
 			t.Errorf("%q is not in the output", want)
 		}
 	}
-	if raw := goValue.FindString(text); raw != "" {
+	if raw := goValue.FindString(quotedLog.ReplaceAllString(text, "")); raw != "" {
 		t.Errorf("the output has the Go value %q", raw)
 	}
 	if strings.Contains(text, "\x1b") {
