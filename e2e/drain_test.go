@@ -158,6 +158,20 @@ func TestASecondSIGTERMExitsAtOnce(t *testing.T) {
 	}
 }
 
+func TestAStopCommandDoesNotCutShortTheDrainThatASignalHasBegun(t *testing.T) {
+	t.Parallel()
+	e := start(t, draining(t, "{over: 1s, delay: 1h}", endpoints(startFake(t, acknowledge).address())))
+	d := mustConnect(t, e.addr("mqtt"), nil, "stays")
+	e.signal(syscall.SIGTERM)
+	e.awaitLog("msg=draining")
+	e.call("POST", "/api/v1/stop")
+	e.signal(syscall.SIGHUP) // Its log line shows that the process still handles signals.
+	e.awaitLog("reload failed")
+	must.Succeed(t, d.ping())
+	e.signal(syscall.SIGTERM)
+	expectExit(e, 0)
+}
+
 func TestADrainWithoutConnectionsEndsAtOnce(t *testing.T) {
 	t.Parallel()
 	e := start(t, draining(t, "{over: 5m, deadline: 10m}", endpoints(deadAddress(t))))

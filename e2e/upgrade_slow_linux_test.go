@@ -201,4 +201,10 @@ func TestLongStopDuringAnUpgradeWaitsForTheNewProcessToo(t *testing.T) {
 		t.Error("a process still responds after stop has returned")
 	}
 	l.upgraded()
+	eventually(t, func() string {
+		if n := strings.Count(l.stderr.String(), "msg=stopped"); n != 2 {
+			return fmt.Sprintf("%d of the 2 processes have finished their drain", n)
+		}
+		return ""
+	})
 }

@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
-	"sync"
 	"syscall"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/systemd"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // printTimeout is how long a process that cannot start waits for the reader of standard error.
@@ -73,7 +73,7 @@ func run(file string, isDefault bool) error {
 	if err != nil {
 		return startFailure(err)
 	}
-	upgrades := make(upgradeRequests)
+	upgrades, stops := make(upgradeRequests), make(chan struct{}, 1)
 	cores := runtime.GOMAXPROCS(0)
 	inContainer := upgrade.CheckContainer(predecessor) != nil // The error says that a container would end with this process.
 	options := edge.Options{
@@ -81,7 +81,7 @@ func run(file string, isDefault bool) error {
 		RecoverPanics: true, WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
 		ConfigFile: file, InContainer: inContainer, Launched: time.Now(),
 		Predecessor: predecessor, Sockets: sockets, Holder: portOwner, Upgrade: upgrades.send,
-		Stop: sync.OnceFunc(func() { signals <- syscall.SIGTERM }), // a second signal would end it at once
+		Stop: func() { beat.Wake(stops) },
 	}
 	s, err := startUnlessInterrupted(options, signals)
 	if errors.Is(err, errStartInterrupted) {
@@ -103,7 +103,7 @@ func run(file string, isDefault bool) error {
 		// An upgrade names the file, because the new process could find another default file, or be a version without defaults.
 		args = []string{"run", "-c", file}
 	}
-	newService(s, program, args).run(signals, upgrades)
+	newService(s, program, args).run(signals, upgrades, stops)
 	return nil
 }
 

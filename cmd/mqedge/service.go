@@ -52,7 +52,7 @@ type service struct {
 	upgraded    chan error    // Receives the result of an upgrade.
 	reopens     chan struct{} // Holds a SIGUSR1 that reopenLogs has not taken yet.
 	reloading   sync.Mutex    // Held during a reload, so that systemd gets the states in order.
-	terminating atomic.Bool   // SIGTERM or SIGINT has arrived.
+	terminating atomic.Bool   // SIGTERM, SIGINT or the command stop has arrived.
 	background  sync.WaitGroup
 	ended       chan struct{} // Closed when the edge has stopped.
 }
@@ -86,8 +86,8 @@ func logOnce(log *slog.Logger) func(error) {
 	}
 }
 
-// run serves until a signal or an upgrade ends it.
-func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests) {
+// run serves until a signal, an upgrade or a request for a stop ends it.
+func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests, stops <-chan struct{}) {
 	draining, drain := context.WithCancel(context.Background())
 	stopping, stop := context.WithCancel(context.Background())
 	s.draining, s.drain = draining, drain
@@ -121,6 +121,10 @@ func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests) {
 			}
 		case answer := <-upgrades:
 			answer <- s.upgrade()
+		case <-stops:
+			if !s.terminating.Load() { // Unlike a second signal, the command never cuts a drain short.
+				s.terminate()
+			}
 		case sig := <-signals:
 			if exitNow := s.handleSignal(sig); exitNow {
 				s.flushAccessLog()
@@ -159,12 +163,8 @@ func (s *service) handleSignal(sig os.Signal) (exitNow bool) {
 	case syscall.SIGUSR2:
 		s.upgrade()
 	default:
-		if s.terminating.Swap(true) {
+		if s.terminating.Load() {
 			return true
-		}
-		if !s.edge.Replaced() { // after an upgrade systemd watches the new process
-			maxShutdownTime := s.edge.LeaveWithin()
-			s.systemd.Stopping(maxShutdownTime, "draining")
 		}
 		s.terminate()
 	}
@@ -174,6 +174,11 @@ func (s *service) handleSignal(sig os.Signal) (exitNow bool) {
 // terminate begins the drain. If another container can take over the connections, it upgrades first, and run begins the drain when that
 // upgrade has succeeded or failed.
 func (s *service) terminate() {
+	s.terminating.Store(true)
+	if !s.edge.Replaced() { // after an upgrade systemd watches the new process
+		maxShutdownTime := s.edge.LeaveWithin()
+		s.systemd.Stopping(maxShutdownTime, "draining")
+	}
 	serves := !s.upgrading && s.draining.Err() == nil
 	if serves && s.awaitSuccessorContainer() {
 		s.upgrade()

@@ -188,5 +188,6 @@ func isAddressClosed(err error) bool {
 		return false
 	}
 	cause := unanswered.error
-	return errors.Is(cause, syscall.ECONNREFUSED) || errors.Is(cause, syscall.ECONNRESET) || errors.Is(cause, io.EOF)
+	wasClosed := errors.Is(cause, io.EOF) || errors.Is(cause, io.ErrUnexpectedEOF) // [http.ReadResponse] returns the latter.
+	return wasClosed || errors.Is(cause, syscall.ECONNREFUSED) || errors.Is(cause, syscall.ECONNRESET)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"
@@ -118,6 +119,24 @@ func TestStopPollsIfItsConnectionCannotShowTheExit(t *testing.T) {
 				t.Errorf("Stop returned %+v after %d polls, want a closed address after 5", got, polls.Load())
 			}
 		})
+	}
+}
+
+func TestStopSucceedsIfTheNewProcessOfAnUpgradeExitsBeforeItResponds(t *testing.T) {
+	var stops atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == stopPath && stops.Add(1) == 2 {
+			panic(http.ErrAbortHandler)
+		}
+		var s Status
+		if isNewProcess := stops.Load() > 0; isNewProcess {
+			s.Version.Started, s.Upgrade, s.Reason = time.Now(), &upgrade.Report{}, ReasonDraining
+		}
+		writeJSON(w, http.StatusOK, s)
+	}))
+	defer server.Close()
+	if got := <-beginStop(t.Context(), NewClient(server.Listener.Addr().String())); got.err != nil || stops.Load() != 2 {
+		t.Errorf("Stop returned %+v after %d requests to stop, want no error after 2", got, stops.Load())
 	}
 }
 
