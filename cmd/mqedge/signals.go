@@ -53,7 +53,8 @@ Exit codes: 0 mqedge has exited, 1 mqedge did not respond, or may still be runni
 					return err
 				}
 				if !sawExit {
-					fmt.Fprintln(cmd.ErrOrStderr(), "note: mqedge has closed its admin address; an older mqedge or a proxy cannot show the exit itself")
+					fmt.Fprintln(cmd.ErrOrStderr(),
+						"note: mqedge has closed its admin address; the exit itself is not visible with an older mqedge, a proxy or an upgrade in progress")
 				}
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), "stopped")
 				return err

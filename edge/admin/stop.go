@@ -55,8 +55,8 @@ func (s *Server) stop(w http.ResponseWriter, r *http.Request) {
 
 // Stop makes the process drain, and waits until it has exited. It calls progress whenever the number of connections changes.
 //
-// sawExit is false if Stop has only seen that the process has given up its admin address, which is the last thing that an older version or
-// an HTTP proxy can show.
+// sawExit is false if Stop has only seen that the process has given up its admin address, which is the last thing that an older version,
+// an HTTP proxy or the new process of an upgrade can show.
 func (c *Client) Stop(ctx context.Context, progress func(connections int)) (sawExit bool, err error) {
 	before, err := c.Status(ctx)
 	if err != nil {
@@ -66,11 +66,9 @@ func (c *Client) Stop(ctx context.Context, progress func(connections int)) (sawE
 	if sawExit, err = p.stop(ctx); err != nil || p.successor == nil {
 		return sawExit, err
 	}
-	// The process was in the middle of an upgrade, and has passed the stop on with its clients.
-	if sawExit, err = p.successor.stop(ctx); isAddressClosed(err) {
-		return false, nil
-	}
-	return sawExit, err
+	// The process was in the middle of an upgrade, and has passed the stop on with its clients. The new process gets no request of its own.
+	// In a rollback it may be 021041bf, which would take that for a second signal and cut off its clients.
+	return false, p.successor.awaitAddressReleased(ctx)
 }
 
 // requestStop sends the request itself, because an [http.Client] would close the connection after the response.
@@ -105,7 +103,7 @@ type stoppingProcess struct {
 	successor *stoppingProcess // It is set if the new process of an upgrade responds instead, and is stopping too.
 }
 
-// stop implements [Client.Stop] for one process. It does no harm if that process is already stopping.
+// stop implements [Client.Stop] for one process.
 func (p *stoppingProcess) stop(ctx context.Context) (sawExit bool, err error) {
 	c := p.client
 	conn, err := resolve.Dialer{Timeout: c.Timeout}.DialContext(ctx, "tcp", c.addr)
@@ -188,6 +186,5 @@ func isAddressClosed(err error) bool {
 		return false
 	}
 	cause := unanswered.error
-	wasClosed := errors.Is(cause, io.EOF) || errors.Is(cause, io.ErrUnexpectedEOF) // [http.ReadResponse] returns the latter.
-	return wasClosed || errors.Is(cause, syscall.ECONNREFUSED) || errors.Is(cause, syscall.ECONNRESET)
+	return errors.Is(cause, syscall.ECONNREFUSED) || errors.Is(cause, syscall.ECONNRESET) || errors.Is(cause, io.EOF)
 }

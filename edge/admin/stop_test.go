@@ -122,21 +122,28 @@ func TestStopPollsIfItsConnectionCannotShowTheExit(t *testing.T) {
 	}
 }
 
-func TestStopSucceedsIfTheNewProcessOfAnUpgradeExitsBeforeItResponds(t *testing.T) {
-	var stops atomic.Int32
+func TestStopWaitsForTheNewProcessOfAnUpgradeWithoutStoppingItAgain(t *testing.T) {
+	const pollsUntilExit = 3
+	var stops, polls atomic.Int32
+	newProcessStarted := time.Now()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == stopPath && stops.Add(1) == 2 {
-			panic(http.ErrAbortHandler)
+		if r.URL.Path == stopPath {
+			stops.Add(1)
+			return
 		}
 		var s Status
 		if isNewProcess := stops.Load() > 0; isNewProcess {
-			s.Version.Started, s.Upgrade, s.Reason = time.Now(), &upgrade.Report{}, ReasonDraining
+			if polls.Add(1) >= pollsUntilExit {
+				panic(http.ErrAbortHandler)
+			}
+			s.Version.Started, s.Upgrade, s.Reason = newProcessStarted, &upgrade.Report{}, ReasonDraining
 		}
 		writeJSON(w, http.StatusOK, s)
 	}))
 	defer server.Close()
-	if got := <-beginStop(t.Context(), NewClient(server.Listener.Addr().String())); got.err != nil || stops.Load() != 2 {
-		t.Errorf("Stop returned %+v after %d requests to stop, want no error after 2", got, stops.Load())
+	got := <-beginStop(t.Context(), NewClient(server.Listener.Addr().String()))
+	if got.err != nil || stops.Load() != 1 || polls.Load() < pollsUntilExit {
+		t.Errorf("Stop returned %+v after %d stops and %d polls, want no error after 1 and %d", got, stops.Load(), polls.Load(), pollsUntilExit)
 	}
 }
 
