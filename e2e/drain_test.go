@@ -158,18 +158,25 @@ func TestASecondSIGTERMExitsAtOnce(t *testing.T) {
 	}
 }
 
-func TestAStopCommandDoesNotCutShortTheDrainThatASignalHasBegun(t *testing.T) {
+func TestTheCommandStopDoesNotCountAsASignal(t *testing.T) {
 	t.Parallel()
-	e := start(t, draining(t, "{over: 1s, delay: 1h}", endpoints(startFake(t, acknowledge).address())))
-	d := mustConnect(t, e.addr("mqtt"), nil, "stays")
-	e.signal(syscall.SIGTERM)
-	e.awaitLog("msg=draining")
-	e.call("POST", "/api/v1/stop")
-	e.signal(syscall.SIGHUP) // Its log line shows that the process still handles signals.
-	e.awaitLog("reload failed")
-	must.Succeed(t, d.ping())
-	e.signal(syscall.SIGTERM)
-	expectExit(e, 0)
+	command := func(e *edge) { e.call("POST", "/api/v1/stop") }
+	signal := func(e *edge) { e.signal(syscall.SIGTERM) }
+	for name, steps := range map[string][2]func(*edge){"after SIGTERM": {signal, command}, "before SIGTERM": {command, signal}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := start(t, draining(t, "{over: 1s, delay: 1h}", endpoints(startFake(t, acknowledge).address())))
+			d := mustConnect(t, e.addr("mqtt"), nil, "stays")
+			steps[0](e)
+			e.awaitLog("msg=draining")
+			steps[1](e)
+			e.signal(syscall.SIGHUP) // Its log line shows that the process still handles signals.
+			e.awaitLog("reload failed")
+			must.Succeed(t, d.ping())
+			e.signal(syscall.SIGINT) // Unlike another SIGTERM, it cannot be merged with one that is still pending.
+			expectExit(e, 0)
+		})
+	}
 }
 
 func TestADrainWithoutConnectionsEndsAtOnce(t *testing.T) {

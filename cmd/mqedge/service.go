@@ -49,6 +49,7 @@ type service struct {
 	drain    context.CancelFunc
 
 	upgrading   bool          // Only run's goroutine uses it.
+	signaled    bool          // SIGTERM or SIGINT has arrived. Only run's goroutine uses it.
 	upgraded    chan error    // Receives the result of an upgrade.
 	reopens     chan struct{} // Holds a SIGUSR1 that reopenLogs has not taken yet.
 	reloading   sync.Mutex    // Held during a reload, so that systemd gets the states in order.
@@ -122,9 +123,7 @@ func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests, stops 
 		case answer := <-upgrades:
 			answer <- s.upgrade()
 		case <-stops:
-			if !s.terminating.Load() { // Unlike a second signal, the command never cuts a drain short.
-				s.terminate()
-			}
+			s.terminate()
 		case sig := <-signals:
 			if exitNow := s.handleSignal(sig); exitNow {
 				s.flushAccessLog()
@@ -163,18 +162,21 @@ func (s *service) handleSignal(sig os.Signal) (exitNow bool) {
 	case syscall.SIGUSR2:
 		s.upgrade()
 	default:
-		if s.terminating.Load() {
+		if s.signaled {
 			return true
 		}
+		s.signaled = true
 		s.terminate()
 	}
 	return false
 }
 
-// terminate begins the drain. If another container can take over the connections, it upgrades first, and run begins the drain when that
-// upgrade has succeeded or failed.
+// terminate begins the drain, unless it was called before. If another container can take over the connections, it upgrades first, and run
+// begins the drain when that upgrade has succeeded or failed.
 func (s *service) terminate() {
-	s.terminating.Store(true)
+	if s.terminating.Swap(true) {
+		return
+	}
 	if !s.edge.Replaced() { // after an upgrade systemd watches the new process
 		maxShutdownTime := s.edge.LeaveWithin()
 		s.systemd.Stopping(maxShutdownTime, "draining")
