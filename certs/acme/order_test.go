@@ -1,0 +1,38 @@
+package acme
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/mqedge/mqedge/internal/test/must"
+)
+
+// slowPeers makes the publication of challenges slow, as a busy disk does.
+type slowPeers struct {
+	alone
+	answeredAt time.Time
+}
+
+func (p *slowPeers) Answer(string, []Challenge) error {
+	time.Sleep(2 * propagationDelay)
+	p.answeredAt = time.Now()
+	return nil
+}
+
+func TestOtherEdgesGetTheWholeDelayToLearnAChallengeThatWasPublishedSlowly(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		peers := new(slowPeers)
+		c := New(Options{Names: []string{"mqtt.example.com"}, StateDir: t.TempDir()}, new(Answers), peers, slog.New(slog.DiscardHandler))
+		s, challenge := solver{&order{Certificate: c}}, acme.Challenge{Type: acme.ChallengeTypeHTTP01, Token: "token"}
+		must.Succeed(t, s.Present(t.Context(), challenge))
+		must.Succeed(t, s.Wait(t.Context(), challenge))
+		if got := time.Since(peers.answeredAt); got != propagationDelay {
+			t.Errorf("the CA may validate %v after the other edges were told, want %v", got, propagationDelay)
+		}
+	})
+}
