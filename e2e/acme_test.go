@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -59,6 +60,16 @@ func freePortAt(t *testing.T, host string) int {
 	return int(testport.ReserveAt(t, host).Port())
 }
 
+// lockStateDir keeps edges with this acme.state_dir from ordering, until the returned file is closed.
+func lockStateDir(t *testing.T, dir string) *os.File {
+	t.Helper()
+	must.Succeed(t, os.MkdirAll(dir, 0o700))
+	file := must.Value(os.Create(filepath.Join(dir, "lock")))(t)
+	t.Cleanup(func() { file.Close() })
+	must.Succeed(t, syscall.Flock(int(file.Fd()), syscall.LOCK_EX))
+	return file
+}
+
 func TestLongEdgesShareTheCertificateOfACAThroughADirectory(t *testing.T) {
 	t.Parallel()
 	edgesShareCertificate(t, "http-01", "")
@@ -109,11 +120,21 @@ upstreams:
   emqx: {send_proxy: v2, endpoints: %s}
 %s`, bind, hostOfEdges, a.Directory, a.CAFile, challenge, dirs[i], host, web, endpoints(node.Addr()), section)), bind})
 	}
+	// An edge claims an order by gossip. Simultaneous claims exclude each other only if they arrive within a second, which a busy host does
+	// not guarantee. Two orders can both fail, and the pauses then outlast the test. So the second edge may claim only after the first.
+	var lock *os.File
+	if member != "" {
+		lock = lockStateDir(t, dirs[1])
+	}
 	for _, e := range edges {
 		e.launch()
 	}
 	for _, e := range edges {
 		e.awaitReady()
+	}
+	if lock != nil {
+		edges[0].awaitLog("creating an ACME account")
+		must.Succeed(t, lock.Close()) // From now on, only the first edge's claim keeps the second from ordering.
 	}
 
 	first := awaitSame(t, a, "", edges...)
@@ -131,7 +152,10 @@ upstreams:
 	client := &tls.Config{RootCAs: a.Roots(), ServerName: hostOfEdges}
 	device := mustConnect(t, edges[0].bind, client, "stays")
 
-	// The authority may want a renewal at any time.
+	// The authority may want a renewal at any time. Both edges first fetch its present advice, so that only the reloaded edge renews.
+	for _, e := range edges {
+		e.awaitStatus("will be renewed")
+	}
 	files, err := filepath.Glob(filepath.Join(dirs[1], hostOfEdges+"-*.pem"))
 	if must.Succeed(t, err); len(files) != 1 {
 		t.Fatalf("files of certificates: %v", files)

@@ -20,8 +20,8 @@
 //     process dies. The other edges read the answers to the challenges from the directory, and later the certificate.
 //   - They are [Peers], which exchange the same data by encrypted gossip.
 //
-// If neither way works for a moment, two edges may order the same certificate. Both certificates are valid, and the newer certificate stays
-// in use.
+// If neither way works for a moment, two edges may order the same certificate. If both orders succeed, the newer certificate stays in use.
+// Both can also fail, because the CA may ask an edge that has only the other order's answer. They are then repeated like any failed order.
 //
 // CAs limit the rate of orders, so the pause between consecutive orders grows from 10 s to 6 h, whether the orders succeed or not. The
 // edges share the count of orders in the same two ways; see [Series].
