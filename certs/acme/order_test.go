@@ -1,7 +1,6 @@
 package acme
 
 import (
-	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +17,7 @@ type slowPeers struct {
 }
 
 func (p *slowPeers) Answer(string, []Challenge) error {
-	time.Sleep(2 * propagationDelay)
+	synctest.Sleep(2 * propagationDelay)
 	p.answeredAt = time.Now()
 	return nil
 }
@@ -26,9 +25,9 @@ func (p *slowPeers) Answer(string, []Challenge) error {
 func TestOtherEdgesGetTheWholeDelayToLearnAChallengeThatWasPublishedSlowly(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		peers := new(slowPeers)
-		c := New(Options{Names: []string{"mqtt.example.com"}, StateDir: t.TempDir()}, new(Answers), peers, slog.New(slog.DiscardHandler))
-		s, challenge := solver{&order{Certificate: c}}, acme.Challenge{Type: acme.ChallengeTypeHTTP01, Token: "token"}
+		c, peers := idle(t, Options{Names: []string{"mqtt.example.com"}, StateDir: t.TempDir()}), new(slowPeers)
+		c.peers = peers
+		s, challenge := solver{newOrder(c)}, acme.Challenge{Type: acme.ChallengeTypeHTTP01, Token: "token"}
 		must.Succeed(t, s.Present(t.Context(), challenge))
 		must.Succeed(t, s.Wait(t.Context(), challenge))
 		if got := time.Since(peers.answeredAt); got != propagationDelay {
