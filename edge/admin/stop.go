@@ -90,7 +90,10 @@ func (c *Client) requestStop(ctx context.Context, conn net.Conn) (openUntilExit 
 	if err != nil {
 		return false, err
 	}
-	return got.header.Get(untilExitHeader) == untilExit, c.commandError(got, stopPath)
+	if got.status != http.StatusOK {
+		return false, c.responseError(got, r.Method, stopPath)
+	}
+	return got.header.Get(untilExitHeader) == untilExit, nil
 }
 
 // stoppingProcess stops a process, and follows it until it has ended.
