@@ -25,7 +25,7 @@ func newProcess(t testing.TB, s *Settings, endpoints ...string) *rig {
 }
 
 // everything is what all rigs have.
-var everything = Receiver{Listeners: []string{"test"}, Upstreams: []string{"test"}, Terminates: true}
+var everything = Receiver{Listeners: []string{"test"}, Upstreams: []string{"test"}}
 
 // handOverTo moves all connections of r that can move, and returns how many there were.
 func (r *rig) handOverTo(t testing.TB, next *rig) int {

@@ -34,7 +34,7 @@ func TestAReportKeepsItsFieldsInJSON(t *testing.T) {
 
 func TestAReportExplainsWhyConnectionsStay(t *testing.T) {
 	r := Report{Reasons: map[string]int{"connecting": 2, "tls": 7, "new reason": 2, "ending": 0}}
-	if got, want := r.Explanation(), "7 with an old TLS version or cipher suite, or with record_layer: go (otherwise TLS 1.3 can move, and TLS 1.2 with AES-GCM or ChaCha20); 2 still connecting (they follow once they are connected, unless one of the versions is too old for that); 2 new reason"; got != want {
+	if got, want := r.Explanation(), "7 with an old TLS version or cipher suite, or with record_layer: go (otherwise TLS 1.3 can move, and TLS 1.2 with AES-GCM or ChaCha20); 2 still connecting (they follow once they are connected); 2 new reason"; got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 }

@@ -100,7 +100,7 @@ func (t *Tracker) Freeze() { t.frozen.Store(true) }
 // Publish shows the progress of the upgrade that replaces this process.
 func (t *Tracker) Publish(r Report) {
 	r.Version = t.version
-	r.Connections = r.Total()
+	r.Connections = max(r.Connections, r.Moved) // Clients that were accepted after the count move too.
 	t.report.Store(&r)
 }
 

@@ -99,13 +99,6 @@ func TestTheClientNamesAnotherVersionThatHasTakenOver(t *testing.T) {
 	}
 }
 
-func TestTheProgressOfAnOlderVersionDoesNotExceedTheTotal(t *testing.T) {
-	got := upgradeText(&upgrade.Report{State: upgrade.HandingOver, Connections: 100, Moved: 103}, noon)
-	if got != "moving connections: 103 of 103" {
-		t.Error(got)
-	}
-}
-
 func TestWhyThereIsNoUpgradeReachesTheUser(t *testing.T) {
 	refusing := &admintest.Scene{Refusal: errors.New("an upgrade is under way already")}
 	addr := refusing.Serve(t, admintest.Loopback, "")

@@ -23,7 +23,7 @@ type header struct {
 	Version string   `json:"version"`
 	Sockets []Socket `json:"sockets"`
 
-	Connections int `json:"connections,omitempty"` // How many were open when the upgrade began. Older versions omit it.
+	Connections int `json:"connections,omitempty"` // How many were open when the upgrade began.
 }
 
 // Socket is a socket that the next process inherits.

@@ -34,7 +34,7 @@ type ReceiverOptions struct {
 	//   - With Unkillable, the old process may have aborted and resumed the batch. So the batch is discarded.
 	Unkillable bool
 
-	// Late connections are those that the old process was still setting up at Complete. If these functions are nil, it keeps the connections.
+	// Late connections are those that the old process was still setting up at Complete.
 	TakesLate   func() bool                                // Asked per batch. False once this process is shutting down.
 	AcceptsLate func(*proxy.SavedConn) bool                // Asked per connection. False refuses the whole batch.
 	AdoptLate   func(m proxy.SavedConn, files []int) error // Used instead of Adopt.
@@ -119,7 +119,7 @@ func (a *receivedConn) expectedFiles() int {
 // receive handles messages until an error. It returns the connections that it has received and not adopted.
 func (r *Receiver) receive(ctx context.Context) (held []receivedConn, err error) {
 	c := r.options.Channel
-	greeting := message{Kind: hello, Version: protocolVersion, Receiver: r.options.Receiver(), TakesLate: r.options.AdoptLate != nil}
+	greeting := newHello(r.options.Receiver())
 	greeting.NoGossip = r.options.NoGossip != nil && r.options.NoGossip()
 	if r.options.Hooks != nil {
 		greeting.Hooks = r.options.Hooks()
