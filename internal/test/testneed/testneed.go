@@ -20,8 +20,9 @@ import (
 	"testing"
 )
 
-// SkipPrefix begins the message of every skipped test. The name of the need follows, and after a colon the details.
-const SkipPrefix = "NOT TESTED: "
+// skipPrefix begins the message of every skipped test. The name of the need follows, and after a colon the details. The script .ci/gotest
+// lists these messages at the end of a run.
+const skipPrefix = "NOT TESTED: "
 
 // Feature declares a need, and skips or fails the test if check returns why the host lacks it. name stands for the need in
 // MQEDGE_TEST_WITHOUT. If the need is switched off there, check is not called.
@@ -75,7 +76,7 @@ func LoopbackAddresses(t testing.TB) {
 func Skip(t testing.TB, why string) {
 	t.Helper()
 	oneLine := strings.Join(strings.Fields(why), " ")
-	t.Skip(SkipPrefix + oneLine)
+	t.Skip(skipPrefix + oneLine)
 }
 
 // Long reports whether soaks and simulations run at their full size. Otherwise they run a sample, so that `make test` stays quick. Such a

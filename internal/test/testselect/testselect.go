@@ -3,7 +3,7 @@
 //
 //	name begins with   what the test does                     the test runs
 //	TestLong           takes much time, or many ports         if -run matches it, or with MQEDGE_TEST_LONG=1
-//	TestCompat         builds and runs the released versions  if -run matches it, or with MQEDGE_TEST_LONG=1
+//	TestCompat         builds and runs the previous release   if -run matches it, or with MQEDGE_TEST_LONG=1
 //	TestDocker         starts containers                      if -run matches it
 //	TestLibcrypto      needs the build with libcrypto         if -run matches it
 //
