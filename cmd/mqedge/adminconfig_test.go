@@ -81,7 +81,7 @@ func TestReloadSaysIfTheEdgeReadsAnotherFileThanTheNamedOne(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	edge := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"version": {"config_file": %q}}`, filepath.Join(dir, "own.yaml"))
+		fmt.Fprintf(w, `{"version": {"config_file": %q}, "attention": []}`, filepath.Join(dir, "own.yaml"))
 	}))
 	defer edge.Close()
 	for _, file := range []string{"own.yaml", "copy.yaml"} {

@@ -1,9 +1,13 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -47,5 +51,36 @@ func TestUpgradeAlsoAsksAtTheAddressInTheNamedFile(t *testing.T) {
 		if got != want {
 			t.Errorf("admin.bind %q: got %q, want %q", bind, got, want)
 		}
+	}
+}
+
+func TestAnUnsupportedEdgeGetsOneRefusalThatAdvisesARestart(t *testing.T) {
+	var changes atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/api/v1/status":
+			io.WriteString(w, `{"version":{"version":"0.1"},"ready":true}`)
+		case "/api/v1/upgrade", "/api/v1/stop":
+			changes.Add(1)
+		default:
+			http.Error(w, `{"error":"there is nothing at this path"}`, http.StatusNotFound)
+		}
+	}))
+	defer server.Close()
+	addr := server.Listener.Addr().String()
+	want := "the mqedge at " + addr + " is too old for this program, and cannot be upgraded while it runs: " +
+		"stop it with its supervisor or with kill -TERM PID, and then start this version"
+	for _, line := range []string{"upgrade", "stop", "status", "forget host3"} {
+		var out strings.Builder
+		root := newRoot()
+		root.SetOut(&out)
+		root.SetErr(&out)
+		root.SetArgs(append(strings.Fields(line), "--admin", addr))
+		if err := root.Execute(); exitCodeOf(err) != exitFailed || err.Error() != want || out.Len() > 0 {
+			t.Errorf("%s: the error is %v after the output %q, want only %q", line, err, &out, want)
+		}
+	}
+	if n := changes.Load(); n > 0 {
+		t.Errorf("the edge got %d requests to upgrade or stop, want none", n)
 	}
 }

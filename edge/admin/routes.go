@@ -95,7 +95,7 @@ GET  /debug/pprof/                 on loopback only
 // defaultLimit is the maximum length of a list if the request has none.
 const defaultLimit = 1000
 
-// unknownPath begins the error for a path without a handler, in all versions. Clients recognise an older server by it.
+// unknownPath begins the error for a path without a handler, in all versions. A [Client] recognises an unsupported version by it.
 const unknownPath = "there is nothing at"
 
 const profilePath = "/debug/pprof/"

@@ -94,7 +94,7 @@ func TestStopIsAnsweredAtOnceForOtherClients(t *testing.T) {
 }
 
 func TestStopPollsIfItsConnectionCannotShowTheExit(t *testing.T) {
-	for name, header := range map[string]string{"an older version": "", "a proxy closes the connection": untilExit} {
+	for name, header := range map[string]string{"commit 021041bf or an HTTP proxy": "", "a proxy closes the connection": untilExit} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var polls atomic.Int32
@@ -110,7 +110,7 @@ func TestStopPollsIfItsConnectionCannotShowTheExit(t *testing.T) {
 				case 5:
 					panic(http.ErrAbortHandler)
 				default:
-					fmt.Fprint(w, "{}")
+					fmt.Fprint(w, `{"attention":[]}`)
 				}
 			}))
 			defer server.Close()
@@ -131,7 +131,7 @@ func TestStopWaitsForTheNewProcessOfAnUpgradeWithoutStoppingItAgain(t *testing.T
 			stops.Add(1)
 			return
 		}
-		var s Status
+		s := Status{Attention: []Problem{}}
 		if isNewProcess := stops.Load() > 0; isNewProcess {
 			if polls.Add(1) >= pollsUntilExit {
 				panic(http.ErrAbortHandler)
