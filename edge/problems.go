@@ -52,7 +52,8 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 
 func (s *status) Problems() []admin.Problem { return s.problems.Current() }
 
-// Failures returns the API's field "problems". For compatibility, it lists only the failures of components and expired CRLs.
+// Failures returns what the response to a reload warns of: the failures of components, and expired CRLs. Unlike [status.Problems], it does
+// not wait until a failure has lasted.
 func (s *status) Failures() []string {
 	all := s.expiredCRLs()
 	for _, p := range s.componentProblems() {

@@ -21,12 +21,15 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
-// awaitProblems waits until each problem in the status contains one of these texts.
+// awaitProblems waits until each failure that a reload would report contains one of these texts, and the status lists as many problems.
 func (h *harness) awaitProblems(want ...string) {
 	h.t.Helper()
 	testwait.For(h.t, func() string {
 		if got := h.status().Failures(); !slices.EqualFunc(got, want, strings.Contains) {
-			return fmt.Sprintf("the problems are %q, want %q", got, want)
+			return fmt.Sprintf("the failures are %q, want %q", got, want)
+		}
+		if listed := h.status().Problems(); len(listed) < len(want) {
+			return fmt.Sprintf("the status lists %v, want a problem for each of %q", listed, want)
 		}
 		return ""
 	})

@@ -123,6 +123,7 @@ func fields(t *testing.T, command string, value any, listed map[string]string) s
 				return
 			}
 			listed[object] = strings.TrimPrefix(path+" in mqedge "+command, ". ")
+			delete(v, "override") // It is sent only for the commands of commit 021041bf, which fail without it. Scripts must not rely on it.
 			for _, name := range slices.Sorted(maps.Keys(v)) {
 				walk(strings.TrimSuffix(path, ".")+"."+name, v[name])
 			}

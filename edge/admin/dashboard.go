@@ -83,12 +83,11 @@ func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
 	src := s.o.Source
 	st := StatusOf(src)
 	st.Version, st.Host = s.o.Version, s.o.Host
-	st.Problems = src.Failures() // Only component failures, as text. The full list is Attention.
 	st.Attention = slicesx.OrEmpty(src.Problems())
 	writeJSON(w, http.StatusOK, st)
 }
 
-// StatusOf returns the status without Version, Host, Problems and Attention. Package problems derives Attention from this result.
+// StatusOf returns the status without Version, Host and Attention. Package problems derives Attention from this result.
 func StatusOf(src Source) Status {
 	st := Status{
 		Time: time.Now(), Limits: src.Limits(), Listeners: slicesx.OrEmpty(src.Listeners()), Upstreams: slicesx.OrEmpty(src.Upstreams()),

@@ -70,7 +70,7 @@ func showsProblems(t *testing.T, b *browser) {
 	p.until(header + ` === "state warn: ▲ 5 warnings"`)
 
 	// The endpoints are still down and the certificate still expires, but the page does not judge that.
-	s.Locked(func() { s.Now.Attention, s.Now.Problems = nil, []string{"a released text"} })
+	s.Locked(func() { s.Now.Attention = nil })
 	p.says("Nothing needs attention")
 	p.until(header + ` === "state ok: ● ready"`)
 	p.until(`document.title === "edge-1 · mqedge" && document.querySelector("#attention").innerText.trim() === "Nothing needs attention"`)

@@ -18,7 +18,8 @@ type Rebalance struct {
 	Over     float64 `json:"over_seconds"` // The time over which the clients are moved.
 	On       string  `json:"on,omitempty"` // The affected edges, such as "all edges". It is "" without gossip.
 
-	Override *maintenance.Override `json:"override,omitempty"` // Set if the rebalance is forced.
+	// Override is only for commit 021041bf, whose `mqedge rebalance --force` exits with 4 without it.
+	Override *maintenance.Override `json:"override,omitempty"`
 }
 
 func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) {

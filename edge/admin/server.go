@@ -37,7 +37,7 @@ type Source interface {
 	Blocked() []Block
 	FailedReload() *FailedReload     // Nil unless the latest reload has failed.
 	Problems() []Problem             // What needs an operator's attention, the most severe first, for [Status].Attention.
-	Failures() []string              // The failures of components, as text, for [Status].Problems.
+	Failures() []string              // The failures of components, as text, for [Reload].Problems.
 	LatestUpgrade() *upgrade.Report  // Nil if there was none.
 	Successors() []container.Process // The processes in other containers that wait to replace this one, the newest first.
 	Limits() limits.Usage

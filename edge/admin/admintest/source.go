@@ -83,10 +83,7 @@ func (s source) Problems() []admin.Problem {
 	return getLocked(s.Scene, func() []admin.Problem { return slices.Clone(s.Now.Attention) })
 }
 
-// Failures returns what [admin.Status] calls Problems.
-func (s source) Failures() []string {
-	return getLocked(s.Scene, func() []string { return slices.Clone(s.Now.Problems) })
-}
+func (s source) Failures() []string { return nil }
 
 func (s source) Successors() []container.Process {
 	return getLocked(s.Scene, func() []container.Process { return s.Now.Successors })
