@@ -94,10 +94,6 @@ func TestLongADrainOfTheLastEndpointWarnsBeforeItWaits(t *testing.T) {
 		d.Close()
 	}
 	j.wantExit(0)
-	const released = "warning: no endpoint is left in emqx; clients will be refused\n"
-	if out := j.stdout.String(); !strings.Contains(out, released) || strings.Contains(out, "last endpoint") {
-		t.Errorf("standard output is %q, want only the released warning %q", out, released)
-	}
 }
 
 func TestLongEnableWaitDoesNotTrustAProbeFromBeforeTheStop(t *testing.T) {

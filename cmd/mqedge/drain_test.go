@@ -111,7 +111,7 @@ func TestADryRunDrainsNothing(t *testing.T) {
 	}
 }
 
-func TestInAScriptADrainOfTheLastEndpointEndsWithAWarning(t *testing.T) {
+func TestInAScriptADrainOfTheLastEndpointWarnsOnce(t *testing.T) {
 	for _, test := range []struct {
 		line        string
 		connections int
@@ -120,11 +120,12 @@ func TestInAScriptADrainOfTheLastEndpointEndsWithAWarning(t *testing.T) {
 		s := admintest.Busy()
 		s.Emptied, s.Unsaved = []string{"emqx"}, "set state_file"
 		s.Progress.Edges = []maintenance.EdgeProgress{{State: maintenance.Complete, Connections: test.connections, Stranded: 3}}
-		var both, stdout strings.Builder
-		code := command(t, s, test.line, strings.NewReader("no\n"), io.MultiWriter(&both, &stdout), &both)
-		const warning = "\nwarning: no endpoint is left in emqx; clients will be refused\n"
-		if code != test.code || len(s.Calls()) != 1 || !strings.HasSuffix(both.String(), warning) || !strings.HasSuffix(stdout.String(), warning) {
-			t.Errorf("%s: exit code %d, calls %q, output:\n%s", test.line, code, s.Calls(), &both)
+		var out, errs strings.Builder
+		code := command(t, s, test.line, strings.NewReader("no\n"), &out, &errs)
+		const warning = "warning: this was the last endpoint of emqx"
+		warnsOnce := strings.Count(errs.String(), warning) == 1 && !strings.Contains(out.String(), "warning")
+		if code != test.code || len(s.Calls()) != 1 || !warnsOnce {
+			t.Errorf("%s: exit code %d, calls %q, output:\n%s\nstandard error:\n%s", test.line, code, s.Calls(), &out, &errs)
 		}
 	}
 }
