@@ -122,7 +122,7 @@ func (l *connectionListing) run(ctx context.Context, c *admin.Client, out, errs 
 	if list.Total == 0 && l.filter.ClientID != "" {
 		return notConnected(l.filter, list)
 	}
-	if note := terminal.Unidentified(l.filter, list); note != "" && l.filter.ClientID == "" {
+	if note := terminal.Unidentified(list); note != "" && l.filter.ClientID == "" {
 		fmt.Fprint(errs, terminal.Hanging("", note, textWidth()))
 	}
 	return nil
@@ -176,7 +176,7 @@ func notConnected(filter group.Filter, list admin.ConnectionList) error {
 	if filter != (group.Filter{ClientID: filter.ClientID}) {
 		text += " and matches the other filters"
 	}
-	if note := terminal.Unidentified(filter, list); note != "" {
+	if note := terminal.Unidentified(list); note != "" {
 		text += ", as far as mqedge can tell\n" + strings.TrimSuffix(terminal.Hanging("", note, textWidth()), "\n")
 	}
 	return errors.New(text)

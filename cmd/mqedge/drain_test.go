@@ -59,7 +59,7 @@ func TestADoubtfulEndpointIsQuotedInItsDrainCommand(t *testing.T) {
 
 func TestEnableSaysWhenTheEndpointStaysOutOfUse(t *testing.T) {
 	const terminating = "pod is terminating"
-	pod := admin.Endpoint{Address: "10.0.0.1:1883", Name: "emqx-0", Up: true, Draining: true, Reason: terminating}
+	pod := admin.Endpoint{Address: "10.0.0.1:1883", Name: "emqx-0", Up: true, Drained: true, Reason: terminating}
 	other := admin.Endpoint{Address: "10.0.0.2:1883", Up: true}
 	held := admin.Endpoint{Address: "10.0.0.3:1883", Up: true, Draining: true, Excluded: true, Reason: "cannot connect"}
 	s := new(admintest.Scene)

@@ -149,7 +149,7 @@ func drains(t *testing.T, b *browser) {
 func recognisesManualDrains(t *testing.T, b *browser) {
 	s := admintest.Busy()
 	s.Change("10.0.0.14:1883", func(e *admin.Endpoint) { e.Reason = "taken out for maintenance" })
-	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Draining, e.Reason = true, "draining: the node was drained by hand in EMQX" })
+	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Drained, e.Reason = true, "draining: the node was drained by hand in EMQX" })
 	s.Now.Drains.Drained = append(s.Now.Drains.Drained, admin.DrainedEndpoint{Upstream: "another", Endpoint: "10.0.0.12:1883"})
 	p, _ := watch(t, b, s)
 	offered := value[[]string](p, `[...document.querySelectorAll("td.action button")].map((b) => b.ariaLabel)`)

@@ -1,12 +1,7 @@
 package admin_test
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -74,32 +69,6 @@ func showsProblems(t *testing.T, b *browser) {
 	p.says("Nothing needs attention")
 	p.until(header + ` === "state ok: ● ready"`)
 	p.until(`document.title === "edge-1 · mqedge" && document.querySelector("#attention").innerText.trim() === "Nothing needs attention"`)
-	p.clean()
-}
-
-func saysTheListIsUnavailable(t *testing.T, b *browser) {
-	address := healthy().Serve(t, admintest.Loopback, "")
-	scene := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
-	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/api/v1/history/day":
-			http.NotFound(w, r)
-		case "/api/v1/status":
-			response, fields := httptest.NewRecorder(), map[string]any{}
-			scene.ServeHTTP(response, r)
-			_ = json.Unmarshal(response.Body.Bytes(), &fields) // It fails if the browser has left.
-			delete(fields, "attention")
-			_ = json.NewEncoder(w).Encode(fields)
-		default:
-			scene.ServeHTTP(w, r)
-		}
-	}))
-	t.Cleanup(older.Close)
-	p := b.open(t, older.URL)
-	p.says("The list of problems is unavailable")
-	if text := value[string](p, "document.body.innerText"); strings.Contains(text, "Nothing needs attention") {
-		t.Errorf("the page says:\n%s", text)
-	}
 	p.clean()
 }
 

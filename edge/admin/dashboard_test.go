@@ -39,7 +39,6 @@ func TestTheDashboard(t *testing.T) {
 func TestLongTheDashboardInDetail(t *testing.T) {
 	runInBrowser(t, map[string]func(*testing.T, *browser){
 		"shows an endpoint that goes down, and why":                  showsChanges,
-		"says when the edge has no list of problems":                 saysTheListIsUnavailable,
 		"has problems and nodes on the first screen":                 beginsWithProblemsAndNodes,
 		"plots ten minutes or a day over a time axis":                showsHistory,
 		"shows the peak and the time out of service of nodes":        showsTotalsOfNodes,

@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
-// errListBy rejects ?by= on a list. Counts have their own paths, because an older server would ignore a new parameter.
+// errListBy rejects ?by= on a list. Counts have their own paths.
 var errListBy = errors.New("this list has no parameter by: add /groups to the path to count clients")
 
 // Groups is the response of /api/v1/connections/groups and /api/v1/refused/groups.

@@ -25,12 +25,12 @@ func (f *finder) drainedSubjects() map[string]bool {
 	}
 	for _, u := range f.Upstreams {
 		for _, e := range u.Endpoints {
-			include(subjectOf(&u, &e), e.IsDrained())
-			include(problem.NodeSubject(cmp.Or(e.Node, e.Address), u.Name), e.IsDrained())
+			include(subjectOf(&u, &e), e.Drained)
+			include(problem.NodeSubject(cmp.Or(e.Node, e.Address), u.Name), e.Drained)
 			// A hook problem has another subject: the EMQX node name from the node's hook calls, with the upstream of the hook servers.
 			for _, name := range f.EMQXNodes[[2]string{u.Name, e.Address}] {
 				for _, hooks := range f.Upstreams {
-					include(problem.NodeSubject(name, hooks.Name), e.IsDrained())
+					include(problem.NodeSubject(name, hooks.Name), e.Drained)
 				}
 			}
 		}

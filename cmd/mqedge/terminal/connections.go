@@ -14,7 +14,6 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy"
-	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -54,17 +53,13 @@ func optionalColumns(list admin.ConnectionList) []string {
 }
 
 // Unidentified explains which connections a filter could not check, or returns "".
-func Unidentified(filter group.Filter, list admin.ConnectionList) string {
+func Unidentified(list admin.ConnectionList) string {
 	const advice = "mqedge reads no CONNECT packet on tcp listeners or in WebSockets of http listeners, and a new client may not have sent one yet. " +
 		"Search with mqedge connections --address."
-	switch n := list.Unidentified; {
-	case n == nil && filter.NeedsConnect() && list.Total == 0: // An older edge does not count them.
-		return advice
-	case n == nil || *n == 0:
-		return ""
-	default:
+	if n := list.Unidentified; n != nil && *n > 0 {
 		return numtext.Count(*n, "connection") + " without a known client id could not be checked: " + advice
 	}
+	return ""
 }
 
 func connectionRows(connections []proxy.Connection, now time.Time) []row {

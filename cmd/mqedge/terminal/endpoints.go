@@ -160,7 +160,7 @@ func (t *endpointTable) details(e *admin.Endpoint) string {
 	if t.brief {
 		return ""
 	}
-	return sentence(containerNote(e), provider(e.Provider))
+	return provider(e.Provider)
 }
 
 // stateNote says why an endpoint has its state, and whether one that is draining responds.
@@ -182,14 +182,6 @@ func notReachedNote(u admin.Upstream) string {
 		return "unknown: not reached yet"
 	}
 	return ""
-}
-
-// containerNote names the container of an endpoint that has no node name, as in the status of older edges.
-func containerNote(e *admin.Endpoint) string {
-	if e.Node != "" || e.Container == "" || e.Container == e.Name {
-		return ""
-	}
-	return "container " + e.Container
 }
 
 func styleOf(s admin.State) string {

@@ -75,14 +75,10 @@ func refusedWithoutID(query admin.RefusedQuery, list admin.RefusedList) string {
 	if query.ClientID != "" {
 		whose = "this client"
 	}
-	switch n := list.Unidentified; {
-	case n == nil && query.NeedsConnect() && list.Total == 0: // An older edge does not count them.
-		return advice
-	case n == nil || *n == 0:
-		return ""
-	default:
+	if n := list.Unidentified; n != nil && *n > 0 {
 		return numtext.Count(*n, "refusal") + " without a client id may belong to " + whose + ". " + advice
 	}
+	return ""
 }
 
 func countRefused(query admin.RefusedQuery, list admin.RefusedList) string {

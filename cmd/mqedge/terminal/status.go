@@ -193,9 +193,9 @@ func (p *page) exhook(x *exhook.Status) {
 func nameOf(n exhook.NodeStatus) string { return cmp.Or(n.Node, "(unnamed)") }
 
 // protocolOf returns the ExHook version of a node's calls. If the edge converts the calls, the result names both versions, as in
-// "emqx.exhook.v3 as v2". CalledAs is empty in the status of older edges.
+// "emqx.exhook.v3 as v2".
 func protocolOf(n exhook.NodeStatus) string {
-	if n.CalledAs == "" || n.CalledAs == n.Protocol {
+	if n.CalledAs == n.Protocol {
 		return n.Protocol
 	}
 	return n.Protocol + " as " + strings.TrimPrefix(n.CalledAs, "emqx.exhook.")
@@ -273,17 +273,16 @@ func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
 		if more != "" {
 			name += fmt.Sprintf(" +%d", len(c.Names)-1)
 		}
-		end := cmp.Or(c.ChainNotAfter, c.NotAfter) // Older edges report only the expiry of the leaf certificate.
 		problem := c.Error
 		switch {
 		case problem != "":
 			problem = "ERROR: " + problem
-		case end.Before(c.NotAfter):
+		case c.ChainNotAfter.Before(c.NotAfter):
 			problem = "a CA certificate in the file expires before the certificate itself"
 		case c.ACME != nil && c.ACME.RenewAt.After(now):
 			problem = "will be renewed " + expiry(c.ACME.RenewAt, now)
 		}
-		rows = append(rows, row{cells: []string{c.CertFile, name, expiry(end, now)}, note: problem})
+		rows = append(rows, row{cells: []string{c.CertFile, name, expiry(c.ChainNotAfter, now)}, note: problem})
 	}
 	p.table(rows)
 }

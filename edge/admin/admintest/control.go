@@ -90,7 +90,7 @@ func (s control) Drain(t intent.Target, how admin.Drain) (maintenance.Change, er
 	change, err := s.PreviewDrain(t, how.Local)
 	for _, one := range change.Endpoints {
 		s.record("drain", how, one.Upstream, one.Endpoint)
-		s.Change(one.Endpoint, func(e *admin.Endpoint) { e.Draining, e.Reason = true, "drained by hand" })
+		s.Change(one.Endpoint, func(e *admin.Endpoint) { e.Drained, e.Reason = true, "drained by hand" })
 		s.Locked(func() {
 			s.Now.Drains.Drained = append(s.drainedExcept(one), admin.DrainedEndpoint{Upstream: one.Upstream, Endpoint: one.Endpoint, Reason: "drained by hand"})
 		})
@@ -104,7 +104,7 @@ func (s control) Enable(t intent.Target, local bool) (maintenance.Change, error)
 	change, err := s.find(t)
 	for _, one := range change.Endpoints {
 		s.record("enable", admin.Drain{Local: local}, one.Upstream, one.Endpoint)
-		s.Change(one.Endpoint, func(e *admin.Endpoint) { e.Draining, e.Reason = false, "" })
+		s.Change(one.Endpoint, func(e *admin.Endpoint) { e.Drained, e.Reason = false, "" })
 		s.Locked(func() { s.Now.Drains.Drained = s.drainedExcept(one) })
 		s.Happened("info", "endpoint enabled by hand", "upstream", one.Upstream, "endpoint", one.Endpoint)
 	}

@@ -43,7 +43,7 @@ func BusyAt(now time.Time) *Scene {
 			{Address: "10.0.0.11:1883", Name: "node1", Weight: 1, Source: "gossip", Up: true, Connections: 17002, ConnectsTotal: 900123, AnswerSeconds: 0.0042},
 			{Address: "10.0.0.12:1883", Name: "node2", Weight: 1, Source: "gossip", Up: true, Connections: 16950, ConnectsTotal: 700120, FailuresTotal: 2, AnswerSeconds: 0.0038},
 			{Address: "10.0.0.13:1883", Name: "node3", Weight: 2, Source: "gossip", Up: true, Connections: 17168, ConnectsTotal: 700120, AnswerSeconds: 0.61},
-			{Address: "10.0.0.14:1883", Name: "node4", Weight: 1, Source: "static", Up: true, Draining: true, Reason: "drained by hand", Connections: 211, ConnectsTotal: 500120},
+			{Address: "10.0.0.14:1883", Name: "node4", Weight: 1, Source: "static", Up: true, Drained: true, Reason: "drained by hand", Connections: 211, ConnectsTotal: 500120},
 			{
 				Address: "10.0.0.15:1883", Name: "node5", Weight: 1, Source: "gossip", Ejected: true, ConnectsTotal: 500120, FailuresTotal: 31,
 				Reason: "3 failures in 10s, the last one while dialling: connection refused; tried again at 12:00:07",
@@ -60,7 +60,10 @@ func BusyAt(now time.Time) *Scene {
 				Provider: &exhook.ProviderStatus{Calls: 100, Failures: 9},
 			},
 		}, ExHook: &exhook.Status{
-			Nodes: []exhook.NodeStatus{{Node: "emqx@10.0.0.11", Version: "5.8.9", Protocol: "emqx.exhook.v3", Calls: 80120}, {Node: "emqx@10.0.0.12", Version: "5.8.9", Protocol: "emqx.exhook.v3", CalledAs: "emqx.exhook.v2", Calls: 39911}},
+			Nodes: []exhook.NodeStatus{
+				{Node: "emqx@10.0.0.11", Version: "5.8.9", Protocol: "emqx.exhook.v3", CalledAs: "emqx.exhook.v3", Calls: 80120},
+				{Node: "emqx@10.0.0.12", Version: "5.8.9", Protocol: "emqx.exhook.v3", CalledAs: "emqx.exhook.v2", Calls: 39911},
+			},
 			Drift: []exhook.DriftStatus{{Node: "emqx@10.0.0.12", Unknown: []string{"message.dropped"}}},
 			Hooks: []exhook.HookStatus{
 				{Name: "client.authenticate", Providers: 1, Calls: 4210, Seconds: 9, Fallbacks: 3, Errors: 3},
@@ -77,11 +80,13 @@ func BusyAt(now time.Time) *Scene {
 	s.Now.Certificates = []admin.Certificate{
 		{
 			CertFile: "/etc/mqedge/tls/edge.pem", Names: []string{"edge.example.com", "*.example.com"}, NotAfter: now.Add(61*24*time.Hour + time.Hour),
-			Listeners: []string{"mqtts", "wss"},
+			ChainNotAfter: now.Add(61*24*time.Hour + time.Hour),
+			Listeners:     []string{"mqtts", "wss"},
 		},
 		{
 			CertFile: "/etc/mqedge/tls/old.pem", Names: []string{"old.example.com"}, NotAfter: now.Add(9*24*time.Hour + time.Hour),
-			Listeners: []string{"mqtts"}, Error: "key.pem: permission denied; the certificate loaded before stays in use",
+			ChainNotAfter: now.Add(9*24*time.Hour + time.Hour),
+			Listeners:     []string{"mqtts"}, Error: "key.pem: permission denied; the certificate loaded before stays in use",
 		},
 	}
 	s.Samples, s.Periods = history(now, 2, wave), day(now)

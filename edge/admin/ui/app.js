@@ -110,7 +110,7 @@ function show(s, h, e, blocked, reconnecting) {
   showUpgrade(s, now);
   showSuccessor(s);
   attention.update(s.attention, now);
-  document.title = (s.attention?.length ? `(${s.attention.length}) ` : "") + (s.host ? `${s.host} · mqedge` : "mqedge");
+  document.title = (s.attention.length ? `(${s.attention.length}) ` : "") + (s.host ? `${s.host} · mqedge` : "mqedge");
   const news = events.add(e);
   if (news.length) text($("live"), news.slice(-3).map(spoken).join(". ") + (news.length > 3 ? `. And ${plural(news.length - 3, "more event")}` : ""));
   page.polled = false; // redrawing between two answers changes no rates

@@ -21,19 +21,18 @@ export class Attention {
     };
   }
 
-  // update takes the field attention of the status, which an older version does not have.
+  // update takes the field attention of the status.
   update(problems, now) {
     Object.assign(this, { problems, now });
-    const all = problems || [];
-    this.expanded &&= all.length > 0;
-    className($("attention"), !problems ? "unavailable" : all.length ? `some ${severityOf(all[0]).level}${this.expanded ? "" : " brief"}` : "none");
+    this.expanded &&= problems.length > 0;
+    className($("attention"), problems.length ? `some ${severityOf(problems[0]).level}${this.expanded ? "" : " brief"}` : "none");
     text($("attention-title"), heading(problems));
-    this.showItems(all, now);
+    this.showItems(problems, now);
     const more = this.items.size > firstFew, button = $("all-problems");
     const clipped = () => [...$("problems").querySelectorAll("li:not([hidden]) > p")].some((p) => p.scrollHeight > p.clientHeight + 1);
     button.hidden = !this.expanded && !more && !clipped();
     button.ariaExpanded = this.expanded;
-    text(button, this.expanded ? "Show less" : more ? `Show all ${count(all.length)}` : "Show more");
+    text(button, this.expanded ? "Show less" : more ? `Show all ${count(problems.length)}` : "Show more");
   }
 
   // showItems updates the list in place, so that the focus and selected text stay.
@@ -62,7 +61,7 @@ export class Attention {
 // its nodes are down, because a load balancer in front would gain nothing by avoiding it. So the header shows the worst problem.
 export function overallState({ ready, reason, attention }) {
   if (!ready) return { label: `✕ not ready: ${reason}`, level: "bad" };
-  if (!attention?.length) return { label: "● ready", level: "ok" };
+  if (!attention.length) return { label: "● ready", level: "ok" };
   const critical = attention.filter((p) => p.severity === "critical");
   const [worst, noun] = critical.length ? [critical, "critical problem"] : [attention, "warning"];
   const { level, glyph } = severityOf(worst[0]);
@@ -83,7 +82,6 @@ function names(problems) {
 const severityOf = (p) => severities[p.severity] || severities.warning;
 
 function heading(problems) {
-  if (!problems) return "The list of problems is unavailable, because this version of mqedge does not report it";
   if (!problems.length) return "Nothing needs attention";
   return problems.length === 1 ? "1 problem needs attention" : `${count(problems.length)} problems need attention`;
 }

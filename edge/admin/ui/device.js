@@ -24,13 +24,10 @@ export class DeviceHistory {
     $("device").append(this.diagnosis, this.table.element, this.reach);
   }
 
-  // fetch returns null without an id, and if mqedge was downgraded while the page was open.
+  // fetch returns null without an id.
   async fetch(id) {
     if (!id) return null;
-    return get("api/v1/connections/history?" + idQuery({ client_id: id })).catch((err) => {
-      if (err.status !== 404) throw err;
-      return null;
-    });
+    return get("api/v1/connections/history?" + idQuery({ client_id: id }));
   }
 
   show(report) {

@@ -17,7 +17,7 @@ const responses = { up: "responds", down: "not responding", unknown: "not checke
 // explained returns the state of an endpoint for its cell. more are further details.
 function explained(e, more) {
   const since = e.down_since ? ` since ${clock(new Date(e.down_since))}` : "";
-  const word = e.state ?? "not reported"; // mqedge was downgraded while the page was open.
+  const word = e.state;
   const why = (...parts) => [...parts, ...more].filter(Boolean).join("; ");
   if (word === "draining") return state(levels[word], word, why(responses[e.health] + since, e.reason));
   return state(levels[word] || "info", word + since, why(e.reason || (word === "unknown" && "not reached yet")));
@@ -69,7 +69,7 @@ function totals(ports) {
 
 // tally counts endpoints by their states, such as "2 up, 1 down".
 function tally(endpoints) {
-  return [...groupBy(endpoints, (e) => e.state ?? "not reported")].sort(([a], [b]) => rankOf(b) - rankOf(a))
+  return [...groupBy(endpoints, (e) => e.state)].sort(([a], [b]) => rankOf(b) - rankOf(a))
     .map(([word, all]) => `${count(all.length)} ${word}`).join(", ");
 }
 

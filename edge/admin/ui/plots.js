@@ -53,13 +53,8 @@ export class Plots {
   async fetch() {
     if (this.range !== "day") this.day = null;
     else if (!this.day || Date.now() - this.day.fetched > dayMaxAge) {
-      try {
-        const day = await get("api/v1/history/day");
-        this.day = { fetched: Date.now(), line: new History(day.mean), low: new History(day.min), high: new History(day.max) };
-      } catch (err) {
-        if (err.status !== 404) throw err;
-        Object.assign(this, { range: "recent", day: null }); // mqedge was downgraded while the page was open.
-      }
+      const day = await get("api/v1/history/day");
+      this.day = { fetched: Date.now(), line: new History(day.mean), low: new History(day.min), high: new History(day.max) };
     }
   }
 

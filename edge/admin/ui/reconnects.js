@@ -35,10 +35,7 @@ export class Reconnects {
   }
 
   fetch() {
-    return get(`api/v1/reconnects?limit=${limit}`).catch((err) => {
-      if (err.status !== 404) throw err;
-      return { clients: [] }; // mqedge was downgraded while the page was open.
-    });
+    return get(`api/v1/reconnects?limit=${limit}`);
   }
 
   update({ clients, total, incomplete, addresses = [], total_addresses: totalAddresses = 0 }) {

@@ -47,9 +47,8 @@ export class RefusedClients {
   }
 }
 
-// from qualifies the number of clients, because one device with random ids counts as many. Older versions do not count addresses.
+// from qualifies the number of clients, because one device with random ids counts as many.
 function from(addresses) {
-  if (!addresses) return "";
   return addresses === 1 ? ", from 1 address" : `, from ${count(addresses)} addresses`;
 }
 

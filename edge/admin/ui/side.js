@@ -91,7 +91,7 @@ const urgencies = { urgent: "bad", soon: "warn" };
 
 // expiry is the state of a certificate, which ends with the first one in its chain. The edge decides how urgent that is.
 function expiry(c, now) {
-  const end = new Date(c.chain_not_after || c.not_after), left = (end - now) / 1000, known = end > 0;
+  const end = new Date(c.chain_not_after), left = (end - now) / 1000, known = end > 0;
   const until = known && `${end < new Date(c.not_after) ? "its chain is " : ""}valid until ${calendarDate(end)}`;
   const why = [until, c.names.slice(0, 3).join(", ") + (c.names.length > 3 ? ` and ${c.names.length - 3} more` : ""), c.error].filter(Boolean).join("; ");
   if (!known) return { ...state(c.error ? "bad" : "info", c.error ? "not usable" : "unknown", why), left: Infinity };

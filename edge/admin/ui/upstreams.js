@@ -264,6 +264,6 @@ function summary(u, shown) {
 // hookProtocol returns the ExHook version in which a node calls. If mqedge converts the calls for the hook servers, the result has both
 // versions, as in "v3 as v2".
 function hookProtocol(n) {
-  const converted = n.called_as && n.called_as !== n.protocol;
+  const converted = n.called_as !== n.protocol;
   return (converted ? `${n.protocol} as ${n.called_as}` : n.protocol).replaceAll("emqx.exhook.", "");
 }
