@@ -18,14 +18,14 @@ type HealthState struct {
 
 	DownFor time.Duration `json:"down_for,omitempty"` // 0 if it is not known
 
-	// Older versions of mqedge set neither of these. The endpoint is then assumed to have worked.
+	// Neither of these is set if it has not been tried.
 	Worked      bool `json:"worked,omitempty"`       // it has worked at some time
 	NeverWorked bool `json:"never_worked,omitempty"` // it has been tried, and has only ever failed
 
 	ConnectError string        `json:"connect_error,omitempty"` // as in [Contact]
 	FailingFor   time.Duration `json:"failing_for,omitempty"`   // since [Contact].FailingSince
 
-	// Its recent unplanned outages, for detecting a crash loop; see [outages]. An older version sets none of these.
+	// Its recent unplanned outages, for detecting a crash loop; see [outages].
 	InOutage    bool          `json:"in_outage,omitempty"`
 	FailedAgain bool          `json:"failed_again,omitempty"` // the latest outage began soon after the previous outage
 	StableIn    time.Duration `json:"stable_in,omitempty"`    // until the outages are forgotten
@@ -95,12 +95,11 @@ func (p *Pool) Adopt(states []HealthState, checked bool) {
 // adopt is [Pool.Adopt] for one endpoint. e.mu is held.
 func (e *endpointState) adopt(h HealthState, checked bool, s *snapshot) {
 	if h.Worked {
+		e.workedBeforeUpgrade.Store(true)
 		e.pool.anyEndpointWorked.Store(true)
 	}
 	if h.NeverWorked {
 		e.failedBeforeUpgrade.Store(true)
-	} else {
-		e.workedBeforeUpgrade.Store(true)
 	}
 	e.adoptContact(h)
 	if checked {

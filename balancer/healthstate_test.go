@@ -69,13 +69,13 @@ func TestAnEndpointThatNothingWouldRestoreStaysInUse(t *testing.T) {
 	}
 }
 
-// An older release ejects for up to ten minutes, and reads what this one writes.
-func TestOlderAndNewerReleasesReadEachOthersHealthStates(t *testing.T) {
+// The JSON is spelled out, because other versions read and write it.
+func TestAnAdoptedEjectionIsProbedWithinTheNewFailTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPool(balancer.Options{MaxFails: 3, FailTimeout: 10 * time.Second}, endpoints(1, 1))
 		var before []balancer.HealthState
-		const released = `[{"addr":"A","ejected":true,"unreachable":true,"cause":"connect failed: refused","out_for":600000000000,"retry_in":540000000000}]`
-		if err := json.Unmarshal([]byte(released), &before); err != nil {
+		const saved = `[{"addr":"A","ejected":true,"unreachable":true,"cause":"connect failed: refused","retry_in":540000000000,"worked":true}]`
+		if err := json.Unmarshal([]byte(saved), &before); err != nil {
 			t.Fatal(err)
 		}
 		p.Adopt(before, false)

@@ -44,11 +44,8 @@ type readiness struct {
 	failures sync.Map // The latest probe error as a string, by upstream.
 }
 
-// newReadiness returns the readiness of a new process. After an upgrade it begins with latchedReady set, because older versions do not
-// pass on this state. With newer versions, restore overwrites it.
-func newReadiness(current *currentGeneration, accepting func() (bool, string), upgraded bool) *readiness {
+func newReadiness(current *currentGeneration, accepting func() (bool, string)) *readiness {
 	r := &readiness{current: current, accepting: accepting, started: time.Now(), asked: make(chan struct{}), probed: make(chan struct{})}
-	r.latchedReady.Store(upgraded)
 	r.markProbed = sync.OnceFunc(func() { close(r.probed) })
 	r.markAsked = sync.OnceFunc(func() {
 		r.waitUntil = time.Now().Add(firstResponseWait)

@@ -106,9 +106,9 @@ func TestAdoptedConnectionsShareWhatIsKnownOfTheirTLS(t *testing.T) {
 	}
 }
 
-// testdata/saved.gob is what the first version with moves sends, with a value in every field; saved.json is its content. Both
-// stay as they are when fields are added.
-func TestAConnectionOfTheFirstVersionIsStillUnderstood(t *testing.T) {
+// testdata/saved.gob is an encoded connection, and saved.json is its content. Other versions rely on the names and types of its fields, so
+// both files stay as they are when fields are added.
+func TestTheFieldsOfASavedConnectionKeepTheirEncoding(t *testing.T) {
 	var got, want SavedConn
 	sent, err := os.Open("testdata/saved.gob")
 	must.Succeed(t, err)
@@ -119,20 +119,5 @@ func TestAConnectionOfTheFirstVersionIsStillUnderstood(t *testing.T) {
 	must.Succeed(t, json.Unmarshal(content, &want))
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v\nwant %+v", got, want)
-	}
-}
-
-func TestASessionFromAnOlderVersionIsPersistentIfItMayBe(t *testing.T) {
-	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
-	for saved, want := range map[SavedConnect]bool{
-		{ClientID: "d", Level: 5}:                   true,
-		{ClientID: "d", Level: 5, CleanStart: true}: true,
-		{ClientID: "d", Level: 4, CleanStart: true}: false,
-		{ClientID: "d", Level: 5, Transient: true}:  false,
-	} {
-		m := SavedConn{Protocol: MQTT, Connect: &saved}
-		if c := m.restoreClient(&l.sharedTLS); c.isPersistent() != want {
-			t.Errorf("%+v: persistent is %v", saved, !want)
-		}
 	}
 }

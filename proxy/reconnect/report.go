@@ -106,9 +106,7 @@ func sourcesOf(connections []Connection) []Source {
 func nodesOf(connections []Connection) []string {
 	var nodes []string
 	for _, c := range connections {
-		if c.Node != "" { // Older versions hand over records without nodes.
-			nodes = append(nodes, c.Node)
-		}
+		nodes = append(nodes, c.Node)
 	}
 	slices.Sort(nodes)
 	return slices.Compact(nodes)

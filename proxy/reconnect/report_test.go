@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-func TestEachKnownNodeIsNamedOnce(t *testing.T) {
+func TestEachNodeIsNamedOnce(t *testing.T) {
 	var tracker Tracker
 	now := time.Now()
-	for _, node := range slices.Repeat([]string{"node2", "", "node1"}, Threshold) {
+	for _, node := range slices.Repeat([]string{"node2", "node1"}, Threshold) {
 		tracker.Ended("emqx", "dev-7", Connection{Start: now, End: now, Node: node})
 	}
 	want := []string{"node1", "node2"}
