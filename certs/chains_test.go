@@ -41,9 +41,9 @@ func TestLongLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
 				if want := []bool{resumed, false, false, true, true}; !slices.Equal(got, want) {
 					t.Errorf("grace %v: got %v, want %v", grace, got, want)
 				}
-				older := (&SavedChains{Serial: chains.Save().Serial, Issuer: chains.Save().Issuer}).Restore()
-				if other.Revoked(older) || !device.Revoked(older) || !itsCA.Revoked(older) {
-					t.Errorf("grace %v: the CRLs do not apply to chains without keys, as older versions hand them over", grace)
+				keyless := (&SavedChains{Serial: chains.Save().Serial, Issuer: chains.Save().Issuer}).Restore()
+				if other.Revoked(keyless) || !device.Revoked(keyless) || !itsCA.Revoked(keyless) {
+					t.Errorf("grace %v: the CRLs do not apply to chains without keys", grace)
 				}
 			}
 		}
@@ -71,16 +71,16 @@ func TestLaterSettingsApplyToEarlierHandshakes(t *testing.T) {
 		h     Handshake
 		want  error
 	}{
-		"another CA is removed":          {with(Require, a.root), device, nil},
-		"the issuer replaces the root":   {with(Require, a.issuer), device, nil},
-		"only namesakes stay":            {with(Request, b.root, b.issuer), device, errRemovedCA},
-		"certificates no longer count":   {with(None, b.root), device, nil},
-		"an older version has no keys":   {with(Require, b.root), Handshake{tls.VersionTLS13, true, saved.Restore()}, nil},
-		"an older version has no chains": {with(Require, b.root), Handshake{tls.VersionTLS13, true, nil}, nil},
-		"certificates are optional":      {before, Handshake{Version: tls.VersionTLS12}, nil},
-		"certificates are now required":  {with(Require, a.root), Handshake{Version: tls.VersionTLS12}, errWithoutCertificate},
-		"the minimum version has risen":  {before, Handshake{Version: tls.VersionTLS11}, errOldVersion},
-		"the listener did not have TLS":  {before, Handshake{}, errWithoutTLS},
+		"another CA is removed":         {with(Require, a.root), device, nil},
+		"the issuer replaces the root":  {with(Require, a.issuer), device, nil},
+		"only namesakes stay":           {with(Request, b.root, b.issuer), device, errRemovedCA},
+		"certificates no longer count":  {with(None, b.root), device, nil},
+		"the keys are unknown":          {with(Require, b.root), Handshake{tls.VersionTLS13, true, saved.Restore()}, nil},
+		"the chains are unknown":        {with(Require, b.root), Handshake{tls.VersionTLS13, true, nil}, nil},
+		"certificates are optional":     {before, Handshake{Version: tls.VersionTLS12}, nil},
+		"certificates are now required": {with(Require, a.root), Handshake{Version: tls.VersionTLS12}, errWithoutCertificate},
+		"the minimum version has risen": {before, Handshake{Version: tls.VersionTLS11}, errOldVersion},
+		"the listener did not have TLS": {before, Handshake{}, errWithoutTLS},
 	} {
 		if err := test.store.Admits(test.h); !errors.Is(err, test.want) {
 			t.Errorf("%s: got %v, want %v", name, err, test.want)

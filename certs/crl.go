@@ -78,7 +78,7 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 	h := newHierarchy(cas)
 	for _, ca := range cas {
 		if revoked := h.revokedAtOrAbove(ca, r); revoked != nil {
-			// The second entry omits the CA's public key, which a chain from a session ticket or from an older mqedge may lack.
+			// The second entry omits the CA's public key, which a chain from a session ticket or from an upgrade may lack; see [Chains].
 			id := idOf(ca)
 			r.revokedCAs[id], r.revokedCAs[certificateID{issuer: id.issuer, serial: id.serial}] = revoked, revoked
 		}

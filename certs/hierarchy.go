@@ -8,7 +8,7 @@ import (
 )
 
 // keyID is a truncated hash of a certificate's canonical subject and public key. It distinguishes CAs with the same name. The zero value
-// means that the key is unknown. That happens if the certificate was rebuilt from a session ticket, or passed on by an older mqedge.
+// means that the key is unknown. That happens if the certificate was rebuilt from a session ticket, and for some inherited [Chains].
 type keyID [16]byte
 
 func keyIDOf(cert *x509.Certificate) keyID {

@@ -113,7 +113,7 @@ func TestEveryIdentitySurvivesResumption(t *testing.T) {
 	}
 	eachVersion(t, func(t *testing.T, version uint16) {
 		tickets, config := NewTickets(0), resuming(t, root, device, version)
-		connect(t, likeBefore(open(t, o, tickets)), config).ok(t)
+		connect(t, withWholeTickets(open(t, o, tickets)), config).ok(t)
 		// The client arrives with the ticket of the previous field. The first one has the whole certificate.
 		for i, field := range []Identity{SANDNS, SHA256, Serial, SANURI, Subject, CommonName, "", SANEmail} {
 			o.Identity = field

@@ -23,8 +23,8 @@ import (
 //
 // [Identity] selects the certificate field that names the client. If the summary lacks that field, such as a SAN, a second entry stores it.
 //
-// An older mqedge cannot restore the certificates, and must not resume such a session. So the session's cipher suite is set to 0, and the
-// first entry stores the real suite.
+// The session must never resume without its certificates. So its cipher suite is set to 0, which crypto/tls rejects, and the first entry
+// stores the real suite.
 type compactTickets struct {
 	config   *tls.Config                  // has the ticket keys
 	cas      map[[sha256.Size]byte][]byte // the DER of each client CA, by its hash

@@ -70,8 +70,8 @@ func ticketOf(t testing.TB, config *tls.Config) []byte {
 	return ticket
 }
 
-// likeBefore returns the configuration of a store that puts whole certificates into tickets, as earlier versions do.
-func likeBefore(s *Store) *tls.Config {
+// withWholeTickets returns the configuration of a store that puts whole certificates into tickets, as crypto/tls does.
+func withWholeTickets(s *Store) *tls.Config {
 	config := s.current.Load().config.Clone()
 	config.WrapSession, config.UnwrapSession = nil, nil
 	return config
@@ -108,11 +108,11 @@ func TestATicketIsSmallAndTheDeviceKeepsItsIdentity(t *testing.T) {
 					}
 					check("again, on another edge", open(t, o, tickets).ServerConfig(), true)
 				}
-				check("on an earlier version", likeBefore(store), false)
+				check("without compact tickets", withWholeTickets(store), false)
 				if n := len(ticketOf(t, config)); n < 2000 {
-					t.Errorf("the earlier version's ticket has only %d bytes", n)
+					t.Errorf("the whole ticket has only %d bytes", n)
 				}
-				check("with the earlier version's ticket", store.ServerConfig(), true)
+				check("with the whole ticket", store.ServerConfig(), true)
 				check("and then with a small one", store.ServerConfig(), true)
 
 				revoking := o

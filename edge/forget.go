@@ -21,7 +21,7 @@ func (c *control) Forget(member string) (result admin.Forgetting, _ error) {
 	if err != nil {
 		return result, err
 	}
-	result.Laggards = laggards // Members that are unreachable, or whose version cannot forget members.
+	result.Laggards = laggards
 	hasStateFile := !errors.Is(outcome.SaveError, errNoStateFile)
 	if hasStateFile { // Warn if the file could not be saved, because a restart could then bring the member back.
 		result.Unsaved = outcome.Unsaved

@@ -63,7 +63,7 @@ func (in *incomingHandover) awaitRelease(ctx context.Context) {
 	in.upgrades.NoteRelease()
 }
 
-// applyLatest accepts nil, which also comes from a previous process that has crashed.
+// applyLatest accepts nil, which comes from a previous process that has no gossip, has crashed, or is commit 021041bf.
 func (in *incomingHandover) applyLatest(state []byte) error {
 	if state == nil {
 		return nil

@@ -51,7 +51,7 @@ func (m *stateMetrics) collectUpstream(u *admin.Upstream, out chan<- prometheus.
 	for _, e := range u.Endpoints {
 		send(m.state, 1, e.Address, string(e.State))
 		send(m.info, 1, e.Address, strings.ToValidUTF8(e.Node, "?"), strings.ToValidUTF8(e.Name, "?"))
-		if e.Absent != "" { // For compatibility, the metrics below count only endpoints in the pool.
+		if e.Absent != "" { // The metrics below count only endpoints in the pool.
 			continue
 		}
 		counts[e.State.MetricLabel()]++

@@ -41,7 +41,7 @@ type clientExtra struct {
 	reported        *reportedClient // nil unless a load balancer, or the ClientHello in TLS passthrough, describes the client
 	zone            *string         // the IPv6 zone of the peer's address, or nil
 	tls             tlsInfo
-	chains          *certs.Chains      // nil without a client certificate, and for some connections adopted from older versions
+	chains          *certs.Chains      // nil without a client certificate, or if they are unknown; see [certs.Chains]
 	request         *routedRequest     // nil unless a route depends on it
 	details         *accesslog.Details // nil unless the format of the access log needs them
 }

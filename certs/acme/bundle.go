@@ -22,7 +22,7 @@ const timeLine = "# ordered at "
 type bundle struct {
 	data    []byte
 	leaf    *x509.Certificate
-	ordered time.Time // For a file of an earlier version, which has no timeLine, it is leaf.NotBefore.
+	ordered time.Time // It is leaf.NotBefore if the timeLine is missing. Stored files of the first format lack it, and must still open.
 }
 
 func parseBundle(data []byte) (*bundle, error) {

@@ -71,7 +71,7 @@ func TestARenewalIsNewerThanACertificateFromAnEdgeWhoseClockIsAhead(t *testing.T
 	}
 }
 
-func TestAFileOfAReleasedVersionIsAsOldAsItsStartOfValidity(t *testing.T) {
+func TestAFileWithoutAnOrderTimeIsAsOldAsItsStartOfValidity(t *testing.T) {
 	_, o := startFakeCA(t, behaviour{})
 	c := idle(t, o)
 	c.step(t.Context())

@@ -100,7 +100,7 @@ func run(file string, isDefault bool) error {
 	args := os.Args[1:]
 	if isDefault {
 		s.edge.Log().Info("using the default configuration file", "file", file)
-		// An upgrade names the file, because the new process could find another default file, or be a version without defaults.
+		// An upgrade names the file, because the new process could find another default file.
 		args = []string{"run", "-c", file}
 	}
 	newService(s, program, args).run(signals, upgrades, stops)

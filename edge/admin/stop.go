@@ -55,8 +55,8 @@ func (s *Server) stop(w http.ResponseWriter, r *http.Request) {
 
 // Stop makes the process drain, and waits until it has exited. It calls progress whenever the number of connections changes.
 //
-// sawExit is false if Stop has only seen that the process has given up its admin address, which is the last thing that an older version,
-// an HTTP proxy or the new process of an upgrade can show.
+// sawExit is false if Stop has only seen that the process has given up its admin address, which is the last thing that an HTTP proxy or
+// the new process of an upgrade can show. Commit 021041bf shows no more either, because it does not send untilExitHeader.
 func (c *Client) Stop(ctx context.Context, progress func(connections int)) (sawExit bool, err error) {
 	before, err := c.Status(ctx)
 	if err != nil {
@@ -67,7 +67,7 @@ func (c *Client) Stop(ctx context.Context, progress func(connections int)) (sawE
 		return sawExit, err
 	}
 	// The process was in the middle of an upgrade, and has passed the stop on with its clients. The new process gets no request of its own.
-	// In a rollback it may be 021041bf, which would take that for a second signal and cut off its clients.
+	// In a rollback it may be commit 021041bf, which would take that for a second signal and cut off its clients.
 	return false, p.successor.awaitAddressReleased(ctx)
 }
 

@@ -16,7 +16,7 @@ type Resident struct {
 	State     State[any]
 	Stateless string // The reason why it passes on no state.
 	// Refresh is for state that goes on changing during an upgrade. It is saved and restored a second time when the connections
-	// have been handed over, if both versions and the system support that.
+	// have been handed over, if the system supports that.
 	Refresh bool
 
 	// Resume is called in the old process after an upgrade has failed, whether or not the state had been saved. It may be nil.

@@ -78,11 +78,11 @@ func TestTheDayContinuesInTheNextProcess(t *testing.T) {
 	}
 }
 
-func TestTheDayBeginsWithTheHistoryOfAReleasedVersion(t *testing.T) {
-	var released History
-	must.Succeed(t, json.Unmarshal([]byte(`{"seconds": 2, "last": 452, "listeners": [{"name": "l", "active": [99, 7, 5]}]}`), &released))
+func TestTheDayBeginsWithTheRecentHistoryIfOnlyThatWasRestored(t *testing.T) {
+	var recent History
+	must.Succeed(t, json.Unmarshal([]byte(`{"seconds": 2, "last": 452, "listeners": [{"name": "l", "active": [99, 7, 5]}]}`), &recent))
 	j := New(io.Discard)
-	j.RestoreHistory(released)
+	j.RestoreHistory(recent)
 	addActive(j, 452, 453, func(int) float32 { return 3 })
 	if got := fmt.Sprint(j.Day().Max.Listeners[0].Active); got != "[NaN NaN NaN 7]" {
 		t.Errorf("got %s", got)

@@ -11,8 +11,7 @@ var problemsDesc = prometheus.NewDesc("mqedge_problems", "Problems that need an 
 // Describe implements [prometheus.Collector].
 func (l *List) Describe(out chan<- *prometheus.Desc) { out <- problemsDesc }
 
-// Collect implements [prometheus.Collector]. It also exports counts of 0, so that a missing series reveals an mqedge that is too old to
-// have this metric.
+// Collect implements [prometheus.Collector]. It also exports counts of 0, so that a graph or an alert can tell no problems from no data.
 func (l *List) Collect(out chan<- prometheus.Metric) {
 	counts := make(map[problem.Kind]float64)
 	for _, p := range l.Latest() {

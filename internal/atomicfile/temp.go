@@ -45,7 +45,8 @@ func looksLikeTemp(e fs.DirEntry) bool {
 }
 
 // removeIfAbandoned needs two tests. The lock shows a writer on any host that shares the directory. isOpenForWriting shows a writer on this
-// host that has not locked its file yet, or is of a version that takes no lock.
+// host that has not locked its file yet. It also shows a process of commit 021041bf, which takes no lock, and whose write would otherwise
+// fail during an upgrade.
 func removeIfAbandoned(path string) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -45,7 +45,7 @@ type History struct {
 	Subject
 	Level     Level   `json:"level,omitempty"`
 	Clients   int     `json:"clients,omitempty"`   // How many clients fail. It is 0 if the level is Fine.
-	Addresses int     `json:"addresses,omitempty"` // How many addresses they have. Older versions do not pass it on.
+	Addresses int     `json:"addresses,omitempty"` // How many addresses they have.
 	Cause     Failure `json:"cause,omitzero"`      // Why most of them fail.
 	Through   string  `json:"through,omitempty"`   // The name of the listener at which an attempt last failed.
 

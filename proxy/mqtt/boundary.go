@@ -22,7 +22,7 @@ const (
 	inPubrecID2
 	beforePubrecCode
 	lost                 // Packet boundaries are unknown from now on.
-	beforeDisconnectCode // The reason code of a DISCONNECT. It is saved as inBody, because older versions of mqedge lack this state.
+	beforeDisconnectCode // The reason code of a DISCONNECT. It is saved as inBody, because the states of a SavedStream end with lost.
 )
 
 // skip advances by n bytes without parsing them. If n exceeds skippable, the state becomes lost.

@@ -40,7 +40,7 @@ func RestoreFollower(s SavedFollower) *Follower {
 }
 
 func (b *boundaryParser) save() SavedStream {
-	if b.state == beforeDisconnectCode { // Older releases do not know this state.
+	if b.state == beforeDisconnectCode { // The next process would restore it as lost.
 		return SavedStream{uint8(inBody), b.first, b.left}
 	}
 	return SavedStream{uint8(b.state), b.first, b.left}

@@ -43,7 +43,7 @@ func TestAnOverlapIsNoTakeoverIfTheBrokerGivesAnotherReason(t *testing.T) {
 	}
 }
 
-func TestTheSilenceThatAnOlderVersionHandsOverIsRead(t *testing.T) {
+func TestTheSilenceOfAConnectionIsHandedOverAsLostAfter(t *testing.T) {
 	var c Connection
 	must.Succeed(t, json.Unmarshal([]byte(`{"lost_after": 60000000000}`), &c))
 	if want := (device.Loss{Silence: time.Minute}); c.Loss != want {

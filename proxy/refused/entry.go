@@ -30,7 +30,7 @@ type Entry struct {
 	Error      string     `json:"error"`                      // The reason in plain words.
 	Remedy     string     `json:"remedy"`                     // "" if no remedy is known.
 
-	// Older versions of mqedge do not report these fields. Each is empty if the client did not get that far.
+	// Each of these fields is empty if the client did not get that far.
 	MQTTVersion  string `json:"mqtt_version"`
 	TLSCipher    string `json:"tls_cipher"`
 	Upstream     string `json:"upstream"` // It is not known for HTTP requests and gRPC calls.

@@ -17,8 +17,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// firstFormat is in testdata/saved-1.gob, as the first version with handovers sends it. Never change the file: other versions
-// exist.
+// firstFormat is in testdata/saved-1.gob. Never change the file, because other versions rely on the names and types of its fields.
 func firstFormat() Saved {
 	key := func(b byte, secret int, seq uint64) record.SavedKey {
 		return record.SavedKey{Secret: bytes.Repeat([]byte{b}, secret), IV: bytes.Repeat([]byte{b + 1}, 12), Sequence: seq}

@@ -64,7 +64,7 @@ func (t TCP) updateKeepAlive(fd int) {
 	t.setSchedule(fd, p)
 }
 
-// Adopt removes two leftovers from a socket that was inherited in an upgrade: the user timeout that older versions set by default,
+// Adopt removes two leftovers from a socket that was inherited in an upgrade: a user timeout that other settings have set,
 // possibly many upgrades ago, and the short keepalive that [ProbeEndpoints] sets for a suspect endpoint. If t has a user timeout itself,
 // the socket keeps its options.
 func (t TCP) Adopt(fd int) {

@@ -174,20 +174,20 @@ func TestAnEndpointOfTLS13ThatHasAnsweredTheSetupNeedsNoCryptoTLS(t *testing.T) 
 	}
 }
 
-// Earlier versions used the tickets of crypto/tls as they are.
-func TestSessionsResumeAcrossVersions(t *testing.T) {
+// A relay without event loops uses the tickets of crypto/tls as they are.
+func TestSessionsResumeAcrossRecordLayers(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
-	earlier := newRelay(t, 0)
-	defer earlier.Close()
+	portable := newRelay(t, 0)
+	defer portable.Close()
 	server, client := configs12(t)
 	for i, step := range []struct {
 		relay         *Relay
 		resumed, ours bool
 	}{
 		{r, false, true},
-		{earlier, true, false},
+		{portable, true, false},
 		{r, true, true}, // The ticket lacks our entry.
 		{r, true, true},
 	} {
@@ -197,9 +197,9 @@ func TestSessionsResumeAcrossVersions(t *testing.T) {
 		}
 		cached, _ := client.ClientSessionCache.Get(client.ServerName)
 		ticket, _, _ := cached.ResumptionState()
-		var released secrets // Released versions read only the entry.
-		released.readMasterFrom(must.Value(server.DecryptTicket(ticket, a.state))(t))
-		if hasEntry := released.master != nil; hasEntry != step.ours {
+		var fromEntry secrets
+		fromEntry.readMasterFrom(must.Value(server.DecryptTicket(ticket, a.state))(t))
+		if hasEntry := fromEntry.master != nil; hasEntry != step.ours {
 			t.Errorf("step %d: the new ticket has our entry = %v, want %v", i, hasEntry, step.ours)
 		}
 	}
