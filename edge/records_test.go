@@ -3,14 +3,18 @@ package edge
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/statefile"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 const recordsConfig = `
@@ -93,4 +97,19 @@ func TestAnUpgradePassesAllRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantExamples(t, next, "local", "secret", "shared")
+}
+
+func TestRecordsInAStoredGossipFileMoveToTheStateFile(t *testing.T) {
+	t.Setenv("STATE_DIRECTORY", "")
+	file := filepath.Join(t.TempDir(), "gossip")
+	stored := fmt.Sprintf(`{"format":1,"facts":[{"kind":"example","key":"stored","member":"a~1","stamp":7,"until":%q}]}`,
+		time.Now().Add(time.Hour).Format(time.RFC3339))
+	must.Succeed(t, os.WriteFile(file, []byte(stored), 0o600))
+	config := recordsConfig + fmt.Sprintf("gossip: {bind: 127.0.0.1:0, name: first, state_file: %q}", file)
+	h := startEdge(t, config, Options{})
+	must.Succeed(t, h.rewrite("name: first", "name: second")) // The replaced node writes its file as it stops.
+	testwait.Until(t, "the gossip file has no records", func() bool {
+		return !strings.Contains(string(must.Value(os.ReadFile(file))(t)), `"facts"`)
+	})
+	wantExamples(t, startEdge(t, recordsConfig+fmt.Sprintf("state_file: %q", file+".records"), Options{}).Edge, "stored")
 }

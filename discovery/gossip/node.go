@@ -132,7 +132,9 @@ func New(o Options) (*Node, error) {
 	n.joiner = &joiner{o: n.o, aliveCount: n.membership.aliveCount.Load, joined: make(chan struct{})}
 	n.snapshots = &snapshots{label: o.Label, catalog: n.catalog, membership: n.membership, replica: n.replica}
 	handoverState := o.Predecessor.Known
-	n.stateFile = &stateFile{path: o.StateFile, inherited: handoverState, log: n.log, disk: diskjob.NewRunner(diskjob.SaveTimeout)}
+	n.stateFile = &stateFile{
+		path: o.StateFile, inherited: handoverState, saveRecords: o.SaveRecords, log: n.log, disk: diskjob.NewRunner(diskjob.SaveTimeout),
+	}
 	return n, nil
 }
 

@@ -21,7 +21,7 @@ const observeInterval = time.Second
 // is shutting down, still has the gossip port. So it polls the cluster's state without becoming a member. See [Options].Observe.
 func (n *Node) Observes() bool { return n.o.Observe }
 
-// observe is Run for an observer. It polls with the state exchange that begins a join, which members of every version serve. Joining from
+// observe is Run for an observer. It polls with the state exchange that begins a join, which every member serves. Joining from
 // another port is no alternative: firewalls would block that port, so the other members would report this one as dead.
 func (n *Node) observe(ctx context.Context) error {
 	n.begin(time.Now())

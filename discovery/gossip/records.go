@@ -16,23 +16,21 @@ func (n *Node) Records() *records.Store { return n.o.Records }
 func (n *Node) relayRecords(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	news, needsSaving := n.replica.takeChanges(now)
-	n.schedule.unsaved = n.schedule.unsaved || needsSaving
-	for _, r := range news {
+	for _, r := range n.replica.takeChanges(now) {
 		n.outbox.broadcast(&recordBroadcast{r})
 	}
 }
 
-// wireForm returns the wire records that represent a record in messages and in the gossip state file. Both results are nil if there is
-// nothing to send.
+// wireForm returns the wire records that represent a record in messages and in a savedState. Both results are nil if there is nothing to
+// send.
 //
 // Each write of a record has a version, the pair (Stamp, Owner), and the highest version wins. A record applies until r.Until, and is
-// remembered until r.Remembered, so that a lower version cannot come back. A wire record has only one time to live (TTL), which older
-// versions of mqedge read as Until. So Remembered travels in a second wire record, the shadow. The first one is the primary.
+// remembered until r.Remembered, so that a lower version cannot come back. A wire record has only one time to live (TTL), which carries
+// Until. So Remembered travels in a second wire record, the shadow. The first one is the primary.
 //
 // The shadow is a deletion with a version just below the record's, so it defeats all lower versions but not the record. With a higher
-// version, it would delete copies that other members have prolonged. With an equal version, older versions of mqedge would merge it
-// with the record and keep the longer TTL.
+// version, it would delete copies that other members have prolonged. With an equal version, a shadow that arrives alone would be
+// taken for the record itself.
 func wireForm(r records.Record, now time.Time) (primary, shadow *wireRecord) {
 	remembered := min(r.Remembered.Sub(now), records.MaxSharedLifetime)
 	if r.Local || remembered < time.Millisecond {
@@ -61,7 +59,6 @@ func ownerBefore(owner string) string {
 
 // toWireRecords returns the wire form of a list of records. It skips local records, and skips secret records unless withSecrets is set.
 //
-// Records that still apply come first, because ended records could fill the store of an older mqedge version before the others arrive.
 // If one message cannot hold everything, the shadows of the records that apply are omitted first, and then the ended records that would be
 // forgotten soonest.
 func toWireRecords(list []records.Record, now time.Time, withSecrets bool) []wireRecord {

@@ -87,21 +87,6 @@ func TestSecretsAreNeitherSentNorAcceptedWithoutEncryption(t *testing.T) {
 	}
 }
 
-func TestRecordsThatAreNotAdmittedOrMadeLocalGoNoFurther(t *testing.T) {
-	a, b, c := idle(t, "a"), idle(t, "b"), idle(t, "c")
-	b.replica.admit = func(r records.Record) (records.Record, bool) {
-		r.Local = r.Key == "local"
-		return r, r.Key != "dropped"
-	}
-	for _, key := range []string{"dropped", "local", "shared"} {
-		write(t, a, drain(key, "1"), time.Hour)
-	}
-	sendState(a, b)
-	sendState(b, c)
-	wantDrains(t, b, "local=1", "shared=1")
-	wantDrains(t, c, "shared=1")
-}
-
 func TestRefusedRecordsAreCounted(t *testing.T) {
 	n := idle(t, "a")
 	wireRecords := []wireRecord{{kind: "k", key: "future", owner: "b~1", stamp: uint64(time.Now().Add(48*time.Hour).UnixMilli()) << 16, ttl: time.Hour}}
@@ -150,9 +135,7 @@ func TestAnEndedRecordDoesNotEndItsProlongedCopy(t *testing.T) {
 	})
 }
 
-// Older versions order records by stamp and owner, read the time to live as the end, and prolong a record that arrives again with the
-// same version.
-func TestTheWireFormIsSafeForReleasedVersions(t *testing.T) {
+func TestAShadowDefeatsEarlierVersionsOfARecordButNotTheRecord(t *testing.T) {
 	store := records.New("edge~abc")
 	replaced, err := store.Write(records.Record{Kind: "block", Key: "x", Until: noon.Add(24 * time.Hour)}, noon)
 	must.Succeed(t, err)

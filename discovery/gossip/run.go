@@ -56,7 +56,6 @@ func (n *Node) Run(ctx context.Context) error {
 		wg.Go(func() { n.keepSaved(working) })
 	}
 	n.loop(ctx, changed)
-	n.relayRecords(time.Now()) // The last write of the state file must include the latest changes.
 
 	n.mu.Lock()
 	n.ended = true

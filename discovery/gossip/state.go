@@ -16,10 +16,13 @@ const (
 type savedState struct {
 	Format  int           `json:"format"`
 	Saved   time.Time     `json:"saved"`
-	Label   *string       `json:"label,omitempty"` // The cluster's label. Older versions do not write it.
 	Members []savedMember `json:"members"`
 	Sets    []savedSet    `json:"sets"`
-	Facts   []savedRecord `json:"facts,omitempty"` // The shared records, unrelated to savedEndpoint.Facts.
+
+	// Facts are the shared records, and are unrelated to savedEndpoint.Facts. They are written only for the next process, but stored files
+	// may have them too; see [stateFile.migrateRecords].
+	Facts []savedRecord `json:"facts,omitempty"`
+	Label *string       `json:"label,omitempty"` // The label of the cluster that Facts belong to. Stored files may have Facts without it.
 }
 
 type savedMember struct {
@@ -47,7 +50,7 @@ type savedEndpoint struct {
 	Facts   map[string]string `json:"facts,omitempty"`
 }
 
-// savedRecord is a wireRecord with an end time instead of a time to live. Secrets are passed to the next process, but never put in a file.
+// savedRecord is a wireRecord with an end time instead of a time to live.
 type savedRecord struct {
 	Kind    string    `json:"kind"`
 	Key     string    `json:"key"`
@@ -155,8 +158,8 @@ func (sn *snapshots) dropSetsExcept(latest []savedSet) {
 }
 
 // take returns the state to save. It omits this process's own set, and members that have left or were replaced.
-func (sn *snapshots) take(now time.Time, withSecrets bool) savedState {
-	saved := savedState{Format: format, Saved: now, Label: &sn.label}
+func (sn *snapshots) take(now time.Time) savedState {
+	saved := savedState{Format: format, Saved: now}
 	for _, m := range sn.catalog.members {
 		if s := sn.catalog.sets[m.Name]; m.Left || s != nil && sn.catalog.isSuperseded(s) {
 			continue
@@ -179,6 +182,14 @@ func (sn *snapshots) take(now time.Time, withSecrets bool) savedState {
 		}
 		saved.Sets = append(saved.Sets, out)
 	}
+	return saved
+}
+
+// takeWithRecords is like take, but adds the shared records. They include secrets, so the result must not be written to a file.
+func (sn *snapshots) takeWithRecords(now time.Time) savedState {
+	saved := sn.take(now)
+	saved.Label = &sn.label
+	const withSecrets = true
 	for _, w := range sn.replica.wireRecords(now, withSecrets) {
 		saved.Facts = append(saved.Facts, savedRecord{
 			Kind: w.kind, Key: w.key, Value: w.value, Owner: w.owner, Stamp: w.stamp,

@@ -24,7 +24,7 @@ func realState(t testing.TB) []byte {
 	r := drain("emqx 192.0.2.1:1883", "{}")
 	r.Until, r.Remembered = now.Add(time.Minute), now.Add(time.Hour)
 	must.Value(n.Records().Write(r, now))(t)
-	return must.Value(json.Marshal(n.snapshots.take(now, true)))(t)
+	return must.Value(json.Marshal(n.snapshots.takeWithRecords(now)))(t)
 }
 
 // resumed returns a node that has begun with a state. It has no sockets, so it never contacts the addresses in that.

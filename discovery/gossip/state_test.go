@@ -35,9 +35,9 @@ func withState(t *testing.T, saved savedState) *Node {
 	return restored(t, Options{Predecessor: Predecessor{Known: known}})
 }
 
-func TestTheStateFileKeepsSharedRecordsExceptSecrets(t *testing.T) {
+func TestTheSuccessorGetsTheSharedRecordsAndTheStateFileGetsNone(t *testing.T) {
 	inMemory(t, func(t *testing.T, m *memory) {
-		o := Options{StateFile: filepath.Join(t.TempDir(), "state"), KeyFile: keyFile(t, key('k'))}
+		o := Options{StateFile: filepath.Join(t.TempDir(), "state")}
 		n := m.start(t, o)
 		<-n.Joined()
 		write(t, n, drain("deleted", ""), time.Hour)
@@ -47,9 +47,12 @@ func TestTheStateFileKeepsSharedRecordsExceptSecrets(t *testing.T) {
 			write(t, n, drain("shortened", "{}"), 10*time.Minute),
 		}
 		write(t, n, records.Record{Kind: "drain", Key: "local", Local: true}, time.Hour)
-		write(t, n, records.Record{Kind: "drain", Key: "secret", Secret: true}, time.Hour)
 		n.kill()
+		if saved, err := readState(o.StateFile); err != nil || len(saved.Facts) > 0 {
+			t.Errorf("the state file has the records %+v and the error %v, want neither", saved.Facts, err)
+		}
 
+		o.Predecessor.Known = must.Value(n.Known())(t)
 		got := restored(t, o).Records().List("drain", time.Now())
 		near := func(a, b time.Time) bool { return a.Sub(b).Abs() < time.Second }
 		if !slices.EqualFunc(got, want, func(a, b records.Record) bool {
@@ -60,6 +63,33 @@ func TestTheStateFileKeepsSharedRecordsExceptSecrets(t *testing.T) {
 		o.Label = "another cluster"
 		wantDrains(t, restored(t, o))
 	})
+}
+
+func TestStoredRecordsLeaveTheStateFileOnlyAfterTheStoreIsSaved(t *testing.T) {
+	o := Options{StateFile: filepath.Join(t.TempDir(), "state")}
+	stored := savedAt(time.Now())
+	stored.Format = withState(t, savedState{}).snapshots.take(time.Now()).Format
+	must.Succeed(t, os.WriteFile(o.StateFile, must.Value(json.Marshal(stored))(t), 0o600))
+	saves, saveErr := 0, os.ErrPermission
+	o.SaveRecords = func() error {
+		saves++
+		wantDrains(t, restored(t, o), "x=1") // The process may be killed now.
+		return saveErr
+	}
+	n := restored(t, o)
+	save := func() { must.Succeed(t, n.stateFile.write(t.Context(), savedState{Format: stored.Format})) }
+
+	save()
+	wantDrains(t, restored(t, o), "x=1")
+	if saved := must.Value(readState(o.StateFile))(t); len(saved.Members) > 0 {
+		t.Errorf("members while the store cannot be saved = %+v, want the latest ones: none", saved.Members)
+	}
+	saveErr = nil
+	save()
+	wantDrains(t, restored(t, o))
+	if save(); saves != 2 {
+		t.Errorf("the store was saved %d times, want one failure and one success", saves)
+	}
 }
 
 func TestAStopDuringASaveIsFollowedByAnotherSave(t *testing.T) {
@@ -75,26 +105,6 @@ func TestAStopDuringASaveIsFollowedByAnotherSave(t *testing.T) {
 			t.Errorf("the state was saved %d times, want once during the stop and once after it", saves)
 		}
 	})
-}
-
-// The order of the node's goroutines at a stop is random, so this test takes several rounds.
-func TestARecordThatIsWrittenDuringAStopIsSaved(t *testing.T) {
-	for range 20 {
-		inMemory(t, func(t *testing.T, m *memory) {
-			o := Options{StateFile: filepath.Join(t.TempDir(), "state")}
-			n := m.start(t, o)
-			<-n.Joined()
-			synctest.Wait()
-			must.Succeed(t, n.save(t.Context()))
-
-			n.mu.Lock() // The node cannot notice the record before it notices the stop.
-			n.end()
-			write(t, n, drain("last", "{}"), time.Hour)
-			n.mu.Unlock()
-			n.kill()
-			wantDrains(t, restored(t, o), "last={}")
-		})
-	}
 }
 
 func TestTheStateFileOfAReleasedVersionIsRead(t *testing.T) {
@@ -182,7 +192,7 @@ func TestRestoredMembersAreUnconfirmedUntilSeenOrGivenUp(t *testing.T) {
 		n.catalog.memberGone("restarted~2", time.Now())
 		time.Sleep(time.Second)
 		expect(n, "restarted~1 replaced", "silent~1 unconfirmed")
-		expect(withState(t, n.snapshots.take(time.Now(), true)), "silent~1 unconfirmed")
+		expect(withState(t, n.snapshots.take(time.Now())), "silent~1 unconfirmed")
 
 		time.Sleep(confirmTimeout)
 		expect(n, "restarted~1 replaced")

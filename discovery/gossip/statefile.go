@@ -23,6 +23,9 @@ type stateFile struct {
 	log       *slog.Logger
 	disk      *diskjob.Runner // It writes the file.
 	written   problem.Latest
+
+	saveRecords func() error // See [Options].SaveRecords.
+	migrated    bool         // No record exists only in this file. Only the jobs of disk use it.
 }
 
 // load returns the state to restore, if there is one that can be used.
@@ -113,8 +116,7 @@ func (n *Node) save(owned context.Context) error {
 		return nil
 	}
 	n.schedule.unsaved = false
-	const withSecrets = false
-	saved := n.snapshots.take(now, withSecrets)
+	saved := n.snapshots.take(now)
 	n.mu.Unlock()
 	err := n.stateFile.write(owned, saved)
 	if err != nil {
@@ -127,9 +129,25 @@ func (n *Node) save(owned context.Context) error {
 
 // write replaces the file atomically, unless owned ends first. A write that stalls counts as failed, but goes on in the background.
 func (f *stateFile) write(owned context.Context, saved savedState) error {
-	data, err := json.Marshal(saved)
-	if err != nil {
-		return err
+	return f.disk.Do(func() error {
+		data, err := json.Marshal(f.migrateRecords(saved))
+		if err != nil {
+			return err
+		}
+		return atomicfile.WriteContext(owned, f.path, data)
+	})
+}
+
+// migrateRecords returns what to write in place of next. Stored files may contain shared records, such as drains, and may be their only
+// copy. The store has restored them, so they stay in the file only until the store has been saved.
+func (f *stateFile) migrateRecords(next savedState) savedState {
+	if f.migrated {
+		return next
 	}
-	return f.disk.Do(func() error { return atomicfile.WriteContext(owned, f.path, data) })
+	stored, err := readState(f.path)
+	f.migrated = err != nil || len(stored.Facts) == 0 || f.saveRecords() == nil // The store's owner reports a failure.
+	if !f.migrated {
+		next.Label, next.Facts = stored.Label, stored.Facts
+	}
+	return next
 }

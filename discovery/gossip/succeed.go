@@ -37,11 +37,11 @@ func (n *Node) Sockets() (streams *net.TCPListener, packets *net.UDPConn) {
 	return tcp, udp
 }
 
-// Known returns the handover state: what the state file would hold now, plus the shared secrets. Give it only to this node's successor.
+// Known returns the handover state: what the state file would hold now, plus the shared records. They include secrets, so give it
+// only to this node's successor.
 func (n *Node) Known() ([]byte, error) {
 	n.mu.Lock()
-	const withSecrets = true
-	saved := n.snapshots.take(time.Now(), withSecrets)
+	saved := n.snapshots.takeWithRecords(time.Now())
 	n.mu.Unlock()
 	return json.Marshal(saved)
 }

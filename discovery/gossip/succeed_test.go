@@ -127,10 +127,8 @@ func TestSecretsThatAreSharedGoToTheSuccessorAndToNoFile(t *testing.T) {
 	write(t, edge, records.Record{Kind: "tickets", Key: "1", Value: []byte("secret"), Secret: true}, time.Hour)
 	edge = successor(t, edge, o)
 	holds(t, edge, "tickets", "1=secret")
-	write(t, edge, drain("k", ""), time.Hour)
-	edge.relayRecords(time.Now())
-	must.Succeed(t, edge.save(t.Context()))
-	if saved, err := os.ReadFile(o.StateFile); err != nil || !bytes.Contains(saved, []byte(`"drain"`)) || bytes.Contains(saved, []byte(`"tickets"`)) {
+	edge.kill()
+	if saved, err := os.ReadFile(o.StateFile); err != nil || bytes.Contains(saved, []byte(`"tickets"`)) {
 		t.Errorf("the file says %s, %v", saved, err)
 	}
 }
