@@ -45,9 +45,8 @@ type Report struct {
 	Statuses map[string]Status `json:"statuses,omitempty"`
 }
 
-// IsFor reports whether the report may be the result of the given query. A report without a query matches every query, because older
-// versions of mqedge do not include the query in the handover state.
-func (r Report) IsFor(query string) bool { return r.Query == "" || r.Query == query }
+// IsFor reports whether the report is the result of the given query.
+func (r Report) IsFor(query string) bool { return r.Query == query }
 
 // HasSameEndpoints reports whether two reports have the same ready and unready endpoints.
 func (r Report) HasSameEndpoints(other Report) bool {

@@ -5,8 +5,8 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
-// Handover is passed to the next process in an upgrade, so that endpoints stay announced until that process has checked them. Older
-// versions read and write it as JSON too.
+// Handover is passed to the next process in an upgrade, so that endpoints stay announced until that process has checked them. That
+// process may be another version, so the JSON must stay compatible.
 type Handover struct {
 	Endpoints  []HandedEndpoint   `json:"offers,omitempty"`
 	Containers []docker.Container `json:"containers,omitempty"` // The latest list from Docker.

@@ -8,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
-// handed is as older versions write it.
+// handed is the format that upgrades and rollbacks rely on.
 const handed = `{"offers":[{"service":"emqx","address":"10.0.0.5:1883","health":2},{"service":"emqx","address":"10.0.0.6:1883","health":1,"run":"id one"}],` +
 	`"containers":[{"ID":"id","Name":"a","Run":"one","Stopping":"0001-01-01T00:00:00Z","OnHost":false,"Offers":[` +
 	`{"Service":"emqx","Addr":"10.0.0.6:1883","Weight":0,"SendProxy":"","Tags":null,` +

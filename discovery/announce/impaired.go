@@ -8,8 +8,9 @@ import (
 )
 
 // A running container is impaired if Docker reports it as paused, unhealthy or starting. If it has booted, its endpoints should keep their
-// clients, but get new ones only as a last resort. Older edges know nothing of impairments, so an endpoint that would be up is announced as
-// down, which has that effect. Newer edges read the real state from these facts (key/value properties of an announcement); see [Interpret].
+// clients, but get new ones only as a last resort. An endpoint that would be up is announced as down, so that it loses against another
+// member that announces the same address as up, whatever their names are. If it is the announcement that counts, edges read the real state
+// from these facts (key/value properties of an announcement); see [Interpret].
 const (
 	factImpairment = "container_state" // A [docker.Impairment].
 	factCheck      = "check"           // It is "up" if the agent's own check passes.

@@ -11,9 +11,9 @@ import (
 
 func TestWhatEdgesLearnOfAnImpairedContainer(t *testing.T) {
 	for name, c := range map[string]struct {
-		phase        docker.Phase
-		checks       []error
-		older, newer gossip.Health // The health that edges of these versions see.
+		phase      docker.Phase
+		checks     []error
+		sent, seen gossip.Health // What is announced, and what an edge makes of it.
 	}{
 		"it passes the check":     {docker.Booted, []error{nil}, gossip.Down, gossip.Up},
 		"it fails the check":      {docker.Booted, []error{nil, io.EOF, io.EOF, io.EOF}, gossip.Down, gossip.Down},
@@ -31,11 +31,11 @@ func TestWhatEdgesLearnOfAnImpairedContainer(t *testing.T) {
 				a.recordCheck(e, err)
 			}
 			sent := e.announcement()
-			if !e.health.announced || sent.Health != c.older {
-				t.Errorf("announced: %v, as %v, want %v", e.health.announced, sent.Health, c.older)
+			if !e.health.announced || sent.Health != c.sent {
+				t.Errorf("announced: %v, as %v, want %v", e.health.announced, sent.Health, c.sent)
 			}
-			if got := Interpret(gossip.Endpoint{Health: sent.Health, Facts: sent.Facts}); got.Health != c.newer || got.Impaired == "" {
-				t.Errorf("an edge sees %+v, want it impaired and %v", got, c.newer)
+			if got := Interpret(gossip.Endpoint{Health: sent.Health, Facts: sent.Facts}); got.Health != c.seen || got.Impaired == "" {
+				t.Errorf("an edge sees %+v, want it impaired and %v", got, c.seen)
 			}
 
 			container.Phase, container.Impairment = docker.Booted, ""

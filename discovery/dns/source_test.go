@@ -223,7 +223,7 @@ func TestAFamilyThatIsNotAnsweredKeepsItsEndpointsUntilItIs(t *testing.T) {
 		release := s.holdAAAA(t)
 		known := []balancer.Endpoint{{Addr: "10.0.0.1:1883", Name: target}, {Addr: "[fd00::1]:1883", Name: target}}
 		o := dns.Options{Name: "emqx.test.", Type: kind, Port: 1883, Resolver: s.addr, Interval: time.Hour}
-		r := runAfter(t, discovery.Report{Ready: known}, o)
+		r := runAfter(t, discovery.Report{Query: o.Name, Ready: known}, o)
 		r.next(t, "10.0.0.2:1883 x1", "[fd00::1]:1883 x1")
 		release()
 		r.next(t, "10.0.0.2:1883 x1", "[fd00::2]:1883 x1")
@@ -233,7 +233,6 @@ func TestAFamilyThatIsNotAnsweredKeepsItsEndpointsUntilItIs(t *testing.T) {
 func TestEndpointsAreOnlyInheritedForTheSameName(t *testing.T) {
 	for previousName, want := range map[string][]string{
 		"blue.test.":  {"10.0.0.2:1883 x1", "[fd00::1]:1883 x1"},
-		"":            {"10.0.0.2:1883 x1", "[fd00::1]:1883 x1"}, // Older versions do not hand over the name.
 		"green.test.": {"10.0.0.2:1883 x1"},
 	} {
 		s := serve(t)

@@ -105,7 +105,7 @@ func (a *Agent) Run(ctx context.Context, previous []Container, onChange func([]C
 	defer a.engine.close()
 	for _, c := range previous {
 		startedAt, stopSignalAt := c.Run, c.Stopping
-		k := &knownContainer{inherited: &c, stopSignalAt: stopSignalAt, phase: c.inheritedPhase()}
+		k := &knownContainer{inherited: &c, stopSignalAt: stopSignalAt, phase: c.Phase}
 		k.details.ID, k.details.State.StartedAt = c.ID, startedAt
 		a.known[c.ID] = k
 	}

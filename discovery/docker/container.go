@@ -26,7 +26,7 @@ type Container struct {
 	// EMQXName is the name of its EMQX node. It lacks the @ and the host if those are unknown, and is "" if nothing is known.
 	EMQXName string `json:",omitempty"`
 
-	Endpoints []Endpoint `json:"Offers"` // Older versions use this JSON key in the state that an upgrade passes on.
+	Endpoints []Endpoint `json:"Offers"` // The key is part of the state that an upgrade passes on.
 	Reason    string     // Why it has no endpoints, or is impaired.
 	Wrong     bool       // Reason is a misconfiguration, such as an invalid label.
 	Warnings  []string   // For example about unknown labels.

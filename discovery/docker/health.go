@@ -17,7 +17,7 @@ const (
 )
 
 // Phase says whether a container has been healthy since it was started. Until then it must get no clients, because a booting EMQX can accept
-// any password. Do not change the values, because an upgrade passes them to the next process. From older versions, the phase is "".
+// any password. Do not change the values, because an upgrade passes them to the next process.
 type Phase string
 
 // A container without a HEALTHCHECK is Booted as soon as it runs.
@@ -126,12 +126,4 @@ func (a *Agent) knownPhase(id string, d details) Phase {
 		return Booting
 	}
 	return before.phase
-}
-
-// inheritedPhase returns the phase of a container from the previous agent. In older versions, only a healthy container has endpoints.
-func (c Container) inheritedPhase() Phase {
-	if c.Phase == "" && len(c.Endpoints) > 0 {
-		return Booted
-	}
-	return c.Phase
 }

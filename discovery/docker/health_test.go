@@ -50,9 +50,6 @@ func TestTheNextAgentKnowsWhichContainersHaveBooted(t *testing.T) {
 	}
 	follow(t, f, time.Hour, handed...).sees("name-a"+announced+notYet, "name-b:"+notYet)
 
-	fromOlderVersion := []Container{{ID: "a", Run: "one", Endpoints: last[0].Endpoints}, {ID: "b", Run: longAgo}}
-	follow(t, f, time.Hour, fromOlderVersion...).sees("name-a"+announced+notYet, "name-b"+announced+notYet)
-
 	withoutHandover := follow(t, f, time.Hour)
 	withoutHandover.sees("name-a:"+notYet, "name-b"+announced+notYet)
 }

@@ -55,7 +55,7 @@ func announced(addr string, state gossip.State) gossip.Endpoint {
 func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, pool := newSource(&testlog.Buffer{})
-		g.inventory.Apply("gossip", discovery.Report{Ready: set("a:1", "b:1", "c:1")})
+		g.inventory.Apply("gossip", discovery.Report{Query: "mqtt", Ready: set("a:1", "b:1", "c:1")})
 		g = g.onNewNode("mqtt")
 		ctx, cancel := context.WithCancel(t.Context())
 		var keeping sync.WaitGroup

@@ -3,6 +3,7 @@ package endpoints
 import (
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -12,8 +13,8 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// olderHandover has every key that older versions write.
-const olderHandover = `{"dns":[{"Addr":"d:1","Name":"","Weight":1,"MaxConnections":0,"Backup":false,"Source":"dns"}],` +
+// previousHandover has every key that commit 021041bf writes.
+const previousHandover = `{"dns":[{"Addr":"d:1","Name":"","Weight":1,"MaxConnections":0,"Backup":false,"Source":"dns"}],` +
 	`"dns_name":"emqx.test",` +
 	`"gossip":[{"Addr":"g:1","Name":"","Weight":1,"MaxConnections":0,"Backup":false,"Source":"gossip"}],` +
 	`"gossip_service":"mqtt",` +
@@ -39,11 +40,16 @@ func encode(t *testing.T, inventory *discovery.Inventory) string {
 	return string(must.Value(json.Marshal(HandoverOf(inventory)))(t))
 }
 
-func TestTheHandoverOfAnOlderVersionIsPassedOnUnchanged(t *testing.T) {
-	for _, want := range []string{olderHandover, "{}"} {
-		if got := encode(t, inherit(t, want)); got != want {
-			t.Errorf("the next handover is\n%s, want\n%s", got, want)
-		}
+func TestAHandoverKeepsAllReportsAndWritesThemUnderOneKey(t *testing.T) {
+	previous := inherit(t, previousHandover)
+	handover := encode(t, previous)
+	if got, want := inherit(t, handover).State(), previous.State(); !reflect.DeepEqual(got, want) {
+		t.Errorf("the next process has %+v, want %+v", got, want)
+	}
+	var keys map[string]any
+	must.Succeed(t, json.Unmarshal([]byte(handover), &keys))
+	if got, want := slices.Sorted(maps.Keys(keys)), []string{"endpoints_changed", "source_reports"}; !slices.Equal(got, want) {
+		t.Errorf("keys = %q, want %q", got, want)
 	}
 }
 
@@ -55,7 +61,7 @@ func TestTheNextProcessKnowsUnreadyEndpointsUnlessTheyAreTerminating(t *testing.
 		{Addr: "p:3", Name: "emqx-0", Node: "emqx-0.green", Source: "kubernetes"},
 		{Addr: "g:2", Weight: 1, Source: "gossip"},
 	}
-	if got := inherit(t, olderHandover).Known(); !slices.Equal(got, want) {
+	if got := inherit(t, previousHandover).Known(); !slices.Equal(got, want) {
 		t.Errorf("known are %+v, want %+v", got, want)
 	}
 }
@@ -63,7 +69,7 @@ func TestTheNextProcessKnowsUnreadyEndpointsUnlessTheyAreTerminating(t *testing.
 func TestTheNextProcessKnowsWhyEndpointsAreAbsent(t *testing.T) {
 	source := discovery.SourceConfig{Name: "other", Query: "emqx"}
 	ofOther := discovery.Status{Presence: discovery.Announced, UID: "u3", Absence: "its check fails", Failing: true}
-	previous := inherit(t, olderHandover, source)
+	previous := inherit(t, previousHandover, source)
 	previous.Apply("other", discovery.Report{Unready: set("o:1"), Statuses: map[string]discovery.Status{"o:1": ofOther}})
 
 	got := make(map[string]discovery.Status)
@@ -73,7 +79,7 @@ func TestTheNextProcessKnowsWhyEndpointsAreAbsent(t *testing.T) {
 	want := map[string]discovery.Status{
 		"p:3": {Presence: discovery.Announced, UID: "u0", Absence: "pod is not serving", Failing: true},
 		"p:1": {Presence: discovery.Withdrawn, UID: "u2", Absence: "pod is terminating"},
-		"g:2": {Presence: discovery.Announced, Absence: "removed"}, // The older format has no statuses of gossip.
+		"g:2": {Presence: discovery.Announced, Absence: "removed"}, // previousHandover has no statuses of gossip.
 		"o:1": ofOther,
 	}
 	if !maps.Equal(got, want) {
