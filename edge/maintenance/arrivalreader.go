@@ -34,10 +34,10 @@ func newArrivalReader(members roster, tracker *evict.Tracker) *arrivalReader {
 // recordQuery tells the reader that a command waits for the evicted clients. The command counts as waiting until waitIdleTimeout passes.
 func (r *arrivalReader) recordQuery(now time.Time) { r.lastQuery = now }
 
-// hasArrivalLog reports whether a member is alive, and is an edge of a version that logs its arrivals.
+// hasArrivalLog reports whether a member is alive, and is known to be a supported edge.
 func (p peer) hasArrivalLog() bool {
-	versionHasLog := p.role == cooperatingEdge || p.role == independentEdge
-	return !p.Dead && versionHasLog
+	isSupportedEdge := p.role == cooperatingEdge || p.role == independentEdge
+	return !p.Dead && isSupportedEdge
 }
 
 // hasReadUntil reports whether this edge has read all arrivals at the other edges up to a time. It is true for the zero time.

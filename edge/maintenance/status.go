@@ -74,7 +74,7 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 	hasMQTTClients := !s.view.NoDevices
 	d.Unreachable, d.Independent = unreachedEdges(peers, hasMQTTClients)
 	others := slices.DeleteFunc(peers, func(p peer) bool {
-		publishesDrains := p.obeysCommands() && p.remaining != nil
+		publishesDrains := p.role == cooperatingEdge && !p.Dead
 		return !s.view.Shared || !publishesDrains
 	})
 	for _, p := range others {

@@ -18,6 +18,7 @@ func (s *State) Members() (members []maintenance.Member) {
 		if !m.Left {
 			members = append(members, maintenance.Member{
 				Name: m.Name, Host: m.Host, Dead: !m.Alive && !m.Unconfirmed, Since: m.Since, Announces: m.Announces, Forgotten: m.Forgotten,
+				Unconfirmed: m.Unconfirmed,
 			})
 		}
 	}

@@ -179,7 +179,7 @@ func TestClientsMoveLiveFromANodeThatFailsItsCheckButResponds(t *testing.T) {
 	}
 }
 
-func TestPausesKeepTheirReleasedFormatInTheHandoverState(t *testing.T) {
+func TestPausesKeepTheirFormatInTheHandoverState(t *testing.T) {
 	const at = `"2027-01-15T08:00:00Z"` // The start of a rig.
 	outcomes := `{"key":100,"at":"2027-01-15T07:59:00Z"}`
 	for key := range 5 {

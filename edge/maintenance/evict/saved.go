@@ -35,7 +35,7 @@ type SavedTracker struct {
 // savedRefusals is an upstream's breaker for refused logins.
 type savedRefusals struct {
 	Outcomes []savedOutcome `json:"outcomes"` // The oldest first.
-	// Trial is trialInterval before the next trial, in which the open breaker lets one client go as a test. Older versions expect that offset.
+	// Trial is trialInterval before the next trial, in which the open breaker lets one client go as a test.
 	Trial time.Time `json:"trial,omitzero"`
 }
 
@@ -58,7 +58,7 @@ type savedMonitor struct {
 type savedEndpoint struct {
 	Count
 	Absences []byte `json:"absences,omitempty"` // The clients that have not reconnected yet.
-	// Back has the clients that have reconnected, or whose session has expired. It is separate because older versions wait for all Absences.
+	// Back has the clients that have reconnected, or whose session has expired.
 	Back []byte `json:"back,omitempty"`
 }
 

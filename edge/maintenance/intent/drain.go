@@ -50,7 +50,7 @@ type Command struct {
 func (b *Book) Drain(t Target, how How) (Command, error) {
 	s := b.Desired()
 	c := Command{Target: t, Local: b.isLocal(how.Local)}
-	// Other edges repeat c in their progress reports. Older versions would drop GoneName, so their reports would not match c.
+	// Progress is reported by address. Each edge itself skips an endpoint that has only taken that address; see [Drains.ForAnother].
 	c.Target.GoneName = ""
 	value := drainValue{Keep: how.Keep, Force: how.Force, pin: pin{c.Local}}
 	if how.Over != nil {
@@ -138,7 +138,7 @@ func (s *State) hasUniqueLabel(e EndpointState) bool {
 }
 
 // skippedUpstreams returns the other upstreams that have e's address, and in which the command does not drain it. The result is never nil,
-// because nil marks the records of older versions.
+// because nil means that they are unknown.
 func (s *State) skippedUpstreams(e EndpointState, drained []EndpointState) []string {
 	skipped := []string{}
 	for _, other := range s.Endpoints {

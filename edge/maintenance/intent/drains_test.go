@@ -37,7 +37,7 @@ func TestEachEdgeExpandsAHostItself(t *testing.T) {
 	two.wantDrained("emqx a:1")
 }
 
-func TestAReleasedEdgeEndsTheDrainOfAHostByEnablingItsEndpoints(t *testing.T) {
+func TestTheDrainOfAHostEndsWithItsLastPart(t *testing.T) {
 	one, two := pair(t)
 	two.View.Upstreams = append(two.View.Upstreams, upstream("partner", "a:2"))
 	two.reload()

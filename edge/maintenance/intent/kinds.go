@@ -10,13 +10,11 @@ import (
 const (
 	KindDrain     = "drain"
 	KindHostDrain = "drain_host"
-	KindShare     = "share" // A manual share: a route's percentage of clients, set by `mqedge route`.
-	KindBan       = "block"
+	KindShare     = "share"       // A manual share: a route's percentage of clients, set by `mqedge route`.
+	KindBan       = "block"       // The ban of one client id.
+	KindGroupBan  = "block_group" // The ban of the clients that match any other filter.
+	KindKick      = "kick"
 	KindRebalance = "rebalance"
-
-	// Older versions of mqedge ignore the following kinds. They would take any record of [KindBan] for the ban of one client id.
-	KindGroupBan = "block_group"
-	KindKick     = "kick"
 	// KindForcedReroute is --force for moving clients after a listener's percentages have changed.
 	KindForcedReroute = "force_share"
 )

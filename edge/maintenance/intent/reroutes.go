@@ -117,7 +117,7 @@ func (b *Book) recordRouting(l Listener, manual map[Route]Share, upstreams forme
 		if before.Evicting || slices.Equal(before.Sizes, next.Sizes) {
 			return nil
 		}
-		before.Sizes = next.Sizes // Older versions did not store Sizes.
+		before.Sizes = next.Sizes // A stored record may lack Sizes.
 		return b.writeLocal(kindRouting, l.Name, before)
 	}
 	next.LastForce = before.LastForce

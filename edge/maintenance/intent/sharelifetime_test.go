@@ -44,7 +44,7 @@ func TestAShareSurvivesAnOutageOfTwoToFourWeeks(t *testing.T) {
 	}
 }
 
-func TestAShareFromAReleasedEdgeSurvivesAnOutage(t *testing.T) {
+func TestAStoredShareWithAShortLifetimeSurvivesAnOutage(t *testing.T) {
 	e := newEdge(t, "one")
 	_, err := e.Store.Write(records.Record{Kind: KindShare, Key: "front new", Value: []byte(`{"share":20000}`), Until: e.Now.Add(day)}, e.Now)
 	e.must(err)
@@ -55,8 +55,8 @@ func TestAShareFromAReleasedEdgeSurvivesAnOutage(t *testing.T) {
 
 func TestAnAbsentEdgeDoesNotBringBackAShareThatWasReset(t *testing.T) {
 	for name, reset := range map[string]func(*edge){
-		"by this version": func(e *edge) { e.setShare(0, false) },
-		"by an older version": func(e *edge) {
+		"by a command": func(e *edge) { e.setShare(0, false) },
+		"by a stored deletion with a short lifetime": func(e *edge) {
 			_, err := e.writeCommand(deletion(KindShare, "front new", false, e.Now.Add(day)))
 			e.must(err)
 		},
@@ -78,16 +78,16 @@ func TestAnAbsentEdgeDoesNotBringBackAShareThatWasReset(t *testing.T) {
 	}
 }
 
-func TestAFurtherEdgeNeverTakesUpAShareThatAReleasedEdgeAbandonedLast(t *testing.T) {
-	one, released := pair(t)
+func TestAFurtherEdgeNeverTakesUpAShareWhoseStoredMarkHasAShortLifetime(t *testing.T) {
+	one, two := pair(t)
 	one.setShare(20_000, false)
 	one.load(otherFiles["another share"])
-	released.learn(one)
-	mark, _ := released.Store.Get(KindAbandonedShare, "front new", false, released.Now)
-	mark.Until = released.Now.Add(25 * time.Hour)
-	_, err := released.Store.Write(mark, released.Now)
-	released.must(err)
-	one.learn(released)
+	two.learn(one)
+	mark, _ := two.Store.Get(KindAbandonedShare, "front new", false, two.Now)
+	mark.Until = two.Now.Add(25 * time.Hour)
+	_, err := two.Store.Write(mark, two.Now)
+	two.must(err)
+	one.learn(two)
 	for range 30 {
 		one.runFor(day)
 		one.join(nil).wantShare(-1)
