@@ -54,7 +54,7 @@ func TestAProviderThatDeniesEveryVersionIsAskedAgain(t *testing.T) {
 	}
 }
 
-// A released version saves the hooks without those of a provider that it has found without a route.
+// A stored state file may lack the hooks of a provider that had no route when the file was written.
 func TestAProviderThatDeniesEveryVersionMayOwnHooksThatTheSavedStateLacks(t *testing.T) {
 	simulate(t, func(t *testing.T, in *pipes) {
 		events, passwords := in.provider(t, "client.connected"), in.provider(t, "client.authenticate").deniesEverything()
@@ -97,7 +97,7 @@ func TestAServerWithoutExHookDelaysNoLoginAndNoUpgrade(t *testing.T) {
 		next := aRig(t, setup{state: r.u.State(t.Context())}, good, stranger)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if !next.u.AwaitProviders(ctx, []string{good.addr, stranger.addr}) { // Released versions list both.
+		if !next.u.AwaitProviders(ctx, []string{good.addr, stranger.addr}) {
 			t.Error("the next process waits for the server without ExHook")
 		}
 	})

@@ -2,7 +2,6 @@ package exhook_test
 
 import (
 	"context"
-	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -100,17 +99,13 @@ func TestIngressCanBeDeniedWhenNoProviderAnswers(t *testing.T) {
 	}, "message.ingress")
 }
 
-func TestIngressIsSavedWhereReleasedVersionsDoNotLook(t *testing.T) {
+func TestIngressSurvivesARestart(t *testing.T) {
 	var state []byte
 	bubble(t, setup{}, func(t *testing.T, r *rig, _ *provider) {
 		r.loadRelease(hook.V3, node1, "6.3.0")
 		state = r.u.State(t.Context())
 	}, "client.connected", "message.ingress a/#")
 
-	var released struct{ Versions json.RawMessage }
-	if err := json.Unmarshal(state, &released); err != nil || strings.Contains(string(released.Versions), "ingress") {
-		t.Errorf("%v: %s", err, released.Versions)
-	}
 	bubble(t, setup{state: state}, func(t *testing.T, r *rig, p *provider) {
 		p.kill()
 		if got := r.loadRelease(hook.V3, node2, "6.3.0"); got != "[client.connected message.ingress a/#]" {

@@ -104,7 +104,7 @@ func (t *hookTable) mayWant(p *provider, need *requirements) bool {
 	if i := p.wantedHooks[need.version]; i != nil {
 		return i.Wants(need.hook, need.topic)
 	}
-	// Older state files lack the hooks of a provider that rejects the node's version, so the assumed hooks cannot rule it out.
+	// A stored state file may lack the hooks of a provider that rejects the node's version, so the assumed hooks cannot rule it out.
 	lacksVersion := need.node != nil && p.lacksVersionOf(need.node)
 	return lacksVersion || t.versions[need.version].assumed.Wants(need.hook, need.topic)
 }

@@ -17,7 +17,7 @@ const (
 	saveCallsEvery = time.Hour
 )
 
-// silentSince returns when the node last loaded or called its hooks, which is hookStateSeenAt. Older state files lack that time.
+// silentSince returns when the node last loaded or called its hooks, which is hookStateSeenAt. A stored state file may lack that time.
 func (n *node) silentSince() time.Time {
 	if n.hookStateSeenAt.IsZero() {
 		return n.addedAt

@@ -50,7 +50,7 @@ func TestAMemberLearnsThatANodeHasUnloadedElsewhereAndStopped(t *testing.T) {
 func TestALocalReportKeepsItsProbeResultWhenItIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := start(t, records.New("test"))
-		m.configure(hookgate.Avoid, false) // It stores the same record as an older version.
+		m.configure(hookgate.Avoid, false) // Without gossip, the report is local and has no Host.
 		m.stopped.Store(true)
 		m.sees(from("10.0.0.2", unloaded(loopbackNode)))
 		time.Sleep(time.Minute)

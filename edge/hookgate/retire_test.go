@@ -103,7 +103,7 @@ func TestARenamedUpstreamOfHooksKeepsAnExclusion(t *testing.T) {
 	})
 }
 
-func TestAReportOfAnOlderVersionIsRetiredOnlyByAMemberThatKnowsTheNode(t *testing.T) {
+func TestAStoredReportWithoutAMemberIsRetiredOnlyByAMemberThatKnowsTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, o := records.New("test"), unloaded(node)
 		o.At = time.Now()

@@ -52,9 +52,9 @@ type stateFile struct {
 	Format   int                `json:"format"`
 	Versions map[string]Answers `json:"versions"`
 	Nodes    []stateNode        `json:"nodes"`
-	// Ingress has the entries for the v3 hook message.ingress. Older versions of mqedge would reject this unknown hook under Versions.
+	// Ingress is only read. Stored files may have the entries for the v3 hook message.ingress here, instead of under Versions.
 	Ingress Answers `json:"ingress,omitzero"`
-	// Unloaded has the nodes that have unloaded their hooks. If they were under Nodes, older versions of mqedge would treat them as loaded.
+	// Unloaded has the nodes that have unloaded their hooks, and Nodes has the others.
 	Unloaded []stateNode `json:"unloaded,omitempty"`
 }
 
@@ -106,10 +106,6 @@ func (s State) Save(file string) error {
 func (s State) Encode() ([]byte, error) {
 	f := stateFile{Format: stateFormat, Versions: map[string]Answers{}, Nodes: []stateNode{}}
 	for v, a := range s.Versions {
-		if v == V3 {
-			a.Merged, f.Ingress.Merged = splitIngress(a.Merged)
-			a.Known, f.Ingress.Known = splitIngress(a.Known)
-		}
 		f.Versions[v.String()] = a
 	}
 	for _, n := range s.Nodes.all {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// snapshotFormat changes only if older versions would misread a snapshot. They ignore fields that they do not know.
+// snapshotFormat changes only if the previous release would misread a snapshot. Unknown fields are ignored, so adding one is safe.
 const snapshotFormat = 1
 
 // maxYear is the last year that JSON can express.
