@@ -16,16 +16,16 @@ jobs:
     env:
       KUBECONFIG: /tmp/kubeconfig
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           check-latest: true
       - name: Create a cluster
         run: |
-          go install sigs.k8s.io/kind@v0.30.0 # It pins the node image: Kubernetes 1.34.
+          go install sigs.k8s.io/kind@v0.34.0 # It pins the node image: Kubernetes 1.38.
           kind create cluster --wait 5m
       - name: Build and load the images
         run: |
