@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	firstRelease    = "85c2d3c" // had no packages, and cannot hand over connections
-	beforePackages  = "3be42ee" // the previous version until there is a tag
+	untaggedRelease = "021041bf" // The previous release until there is a tag.
 	previousVersion = "0.0.0-previous"
 )
 
@@ -42,10 +41,11 @@ func distVersion(t *testing.T) string {
 	return shell(t, "jq -r '.metadata.component.version[1:]' dist/mqedge.cdx.json")
 }
 
-// previous returns the program and the unit of a commit, packages of that program, and a configuration that it accepts.
-func previous(t *testing.T, commit string) tree {
+// previous returns the program, the unit and the configuration of the previous release, and packages of that program.
+func previous(t *testing.T) tree {
+	tag := shell(t, "git tag --list 'v[0-9]*' --merged HEAD^ --contains "+untaggedRelease+" --sort -creatordate | head -1")
 	dir := t.TempDir()
-	shell(t, "git archive "+commit+" | tar -x -C "+dir)
+	shell(t, "git archive "+cmp.Or(tag, untaggedRelease)+" | tar -x -C "+dir)
 	r := release{previousVersion, time.Now()}
 	old, err := r.compile(dir, thisHost(), static)
 	must(t, err)
@@ -53,7 +53,7 @@ func previous(t *testing.T, commit string) tree {
 	usr, err := readTree(dir + "/root/usr")
 	must(t, err)
 	files := tree{"mqedge": old.data, "mqedge.service": []byte(shell(t, "cat "+dir+"/deploy/systemd/mqedge.service"))}
-	files["mqedge.yaml"] = []byte(shell(t, "cat deploy/release/testdata/previous.yaml"))
+	files["mqedge.yaml"] = []byte(shell(t, "cat "+dir+"/deploy/packages/mqedge.yaml"))
 	for _, m := range managers {
 		files["previous."+m.format], err = r.pack(m.format, old.arch, old.with(usr))
 		must(t, err)
@@ -93,8 +93,7 @@ func TestAPackageInstallsRunsAndIsRemoved(t *testing.T) {
 }
 
 func TestAPackageUpgradeKeepsConnectionsAndTheConfiguration(t *testing.T) {
-	tag := shell(t, "git tag --list 'v[0-9]*' --merged HEAD^ --contains "+beforePackages+" --sort -creatordate | head -1")
-	files := previous(t, cmp.Or(tag, beforePackages))
+	files := previous(t)
 	for _, m := range managers {
 		t.Run(m.format, func(t *testing.T) {
 			d := boot(t, files)
@@ -121,8 +120,8 @@ func TestAPackageUpgradeKeepsConnectionsAndTheConfiguration(t *testing.T) {
 	}
 }
 
-func TestUsersOfTheFirstUnitGoOnAndCanChangeToAPackage(t *testing.T) {
-	files := previous(t, firstRelease)
+func TestAServiceWithItsOwnUnitUpgradesFromAnArchiveAndChangesToAPackage(t *testing.T) {
+	files := previous(t)
 	for _, m := range managers {
 		t.Run(m.format, func(t *testing.T) {
 			d := boot(t, files)
@@ -130,9 +129,11 @@ func TestUsersOfTheFirstUnitGoOnAndCanChangeToAPackage(t *testing.T) {
 			d.run(enableTLS + "; " + newKey + "; groupadd -rf ssl-cert; chgrp ssl-cert key.pem; chmod g+r key.pem")
 			d.run(`printf '[Service]\nSupplementaryGroups=ssl-cert\n' | install -Dm 644 /dev/stdin /etc/systemd/system/mqedge.service.d/key.conf`)
 			d.run("systemctl enable --now mqedge; install -o mqedge /dev/null /var/lib/mqedge/state")
+			d.serves(previousVersion)
+			stayed := d.subscribe()
 			d.run("tar -C /usr/local -xzf " + inDist(".tar.gz") + "; systemctl kill --kill-whom=main -s USR2 mqedge")
 			d.serves(distVersion(t))
-			stayed := d.subscribe()
+			stayed()
 
 			d.run(m.install+inDist("."+m.format), "your own unit")
 			d.run("systemctl reload mqedge; " + m.remove)
