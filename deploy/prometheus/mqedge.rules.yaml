@@ -34,15 +34,6 @@ groups:
   # These are the problems that an edge cannot report itself.
   - name: mqedge-processes
     rules:
-      - alert: MqedgeProblemsUnknown
-        expr: mqedge_build_info unless on (job, instance) mqedge_problems
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }}: version {{ $labels.version }} has no list of problems"
-          description: These rules cannot alert for this edge. Upgrade it, and keep the rules of its version until then.
-          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/on-call.md#mqedgeproblemsunknown
-
       - alert: MqedgeGossipSplit
         expr: max by (job) (mqedge_gossip_members) - min by (job) (mqedge_gossip_members) > 0
         for: 15m

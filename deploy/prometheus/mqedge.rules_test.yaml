@@ -12,7 +12,6 @@ tests:
       - {series: 'mqedge_problems{job="mqedge",instance="edge-1",kind="near_limit",severity="warning"}', values: '2x150'}
       - {series: 'mqedge_problems{job="mqedge",instance="edge-1",kind="endpoint_down",severity="warning"}', values: '0x107 1 0 1 0 1 0 1 0 1 0x40'}
       - {series: 'mqedge_build_info{job="mqedge",instance="edge-1",version="2"}', values: '1x150'}
-      - {series: 'mqedge_build_info{job="mqedge",instance="edge-2",version="1"}', values: '1x150'}
       - {series: 'mqedge_gossip_members{job="mqedge",instance="edge-1"}', values: '5x100 3x50'}
       - {series: 'mqedge_gossip_members{job="mqedge",instance="edge-2"}', values: '5x150'}
       - {series: 'process_start_time_seconds{job="mqedge",instance="edge-1"}', values: '1000x90 1001x10 1002x10 1003x50'}
@@ -24,7 +23,6 @@ tests:
           - {labels: '{alertname="MqedgeCritical",kind="logins_failing",severity="critical"}', value: 1}
           - {labels: '{alertname="MqedgeWarning",kind="near_limit",severity="warning"}', value: 1}
           - {labels: '{alertname="MqedgeProblemFlapping",kind="endpoint_down",severity="warning"}', value: 1}
-          - {labels: '{alertname="MqedgeProblemsUnknown",severity="warning"}', value: 1}
           - {labels: '{alertname="MqedgeGossipSplit",severity="warning"}', value: 1}
           - {labels: '{alertname="MqedgeRestarted",severity="warning"}', value: 1}
 

@@ -130,14 +130,6 @@ func TestAnUpgradeCanReuseThePreviousValues(t *testing.T) {
 	}
 }
 
-// Until EMQX is patched again, its new pods run the previous mqedge with the key mqedge.yaml.
-func TestSidecarsWithThePreviousPatchStillStart(t *testing.T) {
-	text := get[core.ConfigMap](t, install(t, "sidecar: {enabled: true}"), "ConfigMap", "mqedge-sidecar").Data["mqedge.yaml"]
-	if strings.Contains(text, "auto_reload") || strings.Contains(text, "kubernetes") || !strings.Contains(text, "dns:") {
-		t.Errorf("the previous mqedge cannot use this:\n%s", text)
-	}
-}
-
 func TestAgentsAnnounceWhatTheEdgesUse(t *testing.T) {
 	announced, used := map[string]string{}, map[string]string{}
 	for _, p := range instances(t, install(t, read(t, "testdata/values/everything.yaml"))) {

@@ -45,16 +45,9 @@ drain: {over: 1s, deadline: 10s}
 
 {{/* The port comes from the patch, like EMQX's URL. Otherwise a reload would move the listener away from where EMQX calls. */}}
 {{- define "mqedge.sidecar.config" -}}
-auto_reload: true
-{{ include "mqedge.sidecar.configWith" (list . .Values.discovery "${HOOKS_PORT}") }}
-{{- end }}
-
-{{/* Takes (list $ DISCOVERY PORT). */}}
-{{- define "mqedge.sidecar.configWith" -}}
-{{- $ := first . -}}
-{{- $sidecar := $.Values.sidecar -}}
+{{- $sidecar := .Values.sidecar -}}
 {{- $server := $sidecar.hookServer -}}
-{{- $listener := dict "bind" (print "127.0.0.1:" (last .)) "protocol" "grpc" "upstream" "hooks" -}}
+{{- $listener := dict "bind" "127.0.0.1:${HOOKS_PORT}" "protocol" "grpc" "upstream" "hooks" -}}
 {{- $config := mergeOverwrite (deepCopy $sidecar.config) (dict "listeners" (dict "hooks" $listener)) -}}
 {{- $upstream := $config.upstreams.hooks -}}
 {{- if $server.container -}}
@@ -63,10 +56,11 @@ auto_reload: true
   {{- end -}}
   {{- $_ := set $upstream "endpoints" (prepend ($upstream.endpoints | default list) (dict "address" (printf "127.0.0.1:%d" (int $server.port)))) -}}
 {{- else if not (or $upstream.endpoints $upstream.dns $upstream.kubernetes $upstream.gossip) -}}
-  {{- $_ := include "mqedge.source" (list (index . 1) $server $server.port) | fromYaml | merge $upstream -}}
+  {{- $_ := include "mqedge.source" (list .Values.discovery $server $server.port) | fromYaml | merge $upstream -}}
 {{- end -}}
-{{- include "mqedge.check" (list $ "sidecar" $config) -}}
-{{ include "mqedge.admin" $ }}
+{{- include "mqedge.check" (list . "sidecar" $config) -}}
+auto_reload: true
+{{ include "mqedge.admin" . }}
 drain: {over: 1s, deadline: 15s}
 {{ toYaml $config }}
 {{- end }}

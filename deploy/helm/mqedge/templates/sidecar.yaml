@@ -49,8 +49,6 @@ kind: ConfigMap
 metadata: {{- include "mqedge.metadata" (list . "-sidecar") | nindent 2 }}
 data:
   sidecar.yaml: | {{- include "mqedge.sidecar.config" . | nindent 4 }}
-  # For EMQX pods that still have the patch of an older chart. Their mqedge knows neither auto_reload nor kubernetes.
-  mqedge.yaml: | {{- include "mqedge.sidecar.configWith" (list . "dns" .Values.sidecar.port) | nindent 4 }}
   {{- $kind := hasPrefix "operator" .Values.sidecar.target | ternary "operator" "workload" }}
   patch: | {{- include (printf "mqedge.sidecar.%sPatch" $kind) . | nindent 4 }}
 {{- end }}
