@@ -101,7 +101,6 @@ nav:
           - reference/process.md
           - reference/host.md
           - reference/security.md
-          - reference/earlier-builds.md
       - Importers:
           - reference/import.md
           - reference/nginx.md

@@ -38,15 +38,7 @@ def is_published(file, config):
     belongs_to_theme = not path.is_relative_to(config["docs_dir"])
     if belongs_to_theme:
         return True
-    return path.suffix in PUBLISHED_SUFFIXES and not is_pointer(path)
-
-
-def is_pointer(path):
-    """A pointer is a page of one line that says where its content has moved. Only paths in the repository lead to it."""
-    if path.suffix != ".md":
-        return False
-    text = path.read_text(encoding="utf-8")
-    return text.count("\n") == 1 and "](" in text
+    return path.suffix in PUBLISHED_SUFFIXES
 
 
 def on_page_markdown(markdown, page, config, files):

@@ -57,11 +57,6 @@ class SiteTest(unittest.TestCase):
         self.assert_renders("[a](../docs_test.go)", 'href="https://code.example.com/main/docs/docs_test.go"')
         self.assertFalse((self.root / "site/docs_test.go").exists())
 
-    def test_a_pointer_is_not_published(self):
-        self.write_in_docs("install.md", "See [DNS](guides/dns.md).\n")
-        self.assert_renders("Text.", "Text.")
-        self.assertFalse((self.root / "site/install.html").exists())
-
     def test_a_checklist_has_check_boxes(self):
         self.assert_renders("- [ ] Test a reload.", 'type="checkbox"')
 
