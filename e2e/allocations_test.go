@@ -23,13 +23,16 @@ import (
 func TestLongAConnectionAllocatesFewObjectsInOwnCode(t *testing.T) {
 	t.Parallel()
 	const connections, devices = 200, 50 // With few client ids, the growth of the tables that count them stays small.
+
+	// What writing a PROXY header with go-proxyproto allocates. The profile may show less, because Go combines the smallest objects.
+	const plainHeader, tlsHeader = 6, 14
 	for name, c := range map[string]struct {
 		tls, resumes bool
 		limit        int
 	}{
-		"without TLS":     {limit: 10},
-		"full handshake":  {tls: true, limit: 38},
-		"resumed session": {tls: true, resumes: true, limit: 36},
+		"without TLS":     {limit: 10 + plainHeader},
+		"full handshake":  {tls: true, limit: 38 + tlsHeader},
+		"resumed session": {tls: true, resumes: true, limit: 36 + tlsHeader},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -15,7 +15,11 @@ import (
 // that endpoint's response to CONNECT. Unless there is an error, s.upstream is connected afterwards.
 func (s *setup) connectToEndpoint() (reach.Response, error) {
 	l := &s.login
-	l.Header = l.Dialer.AppendHeader(s.stream.scratch[:0], &s.decision.Client)
+	header, err := l.Dialer.AppendHeader(s.stream.scratch[:0], &s.decision.Client)
+	if err != nil {
+		return reach.Response{}, &refusal{reason: reason.InternalError, status: 500, err: err}
+	}
+	l.Header = header
 	e, response, err := l.Run()
 	s.upstream = e.Conn
 	failedAttempts := l.Failed()

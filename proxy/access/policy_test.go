@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/proxyheader"
 	"github.com/mqedge/mqedge/proxy/route"
@@ -109,7 +110,7 @@ func TestTheCertificateOfABalancerNeverStandsForAClient(t *testing.T) {
 	for _, peer := range []*Peer{peerAt(balancer, "balancer"), &offloaded} {
 		for _, fields := range []*forwarded.Fields{forwardedFor(outsider), forwardedFor("unknown"), forwardedFor()} {
 			d, err := p.Decide(peer, &Request{Forwarded: fields})
-			header := d.Client.AppendProxyHeader(nil, 2)
+			header := must.Value(d.Client.AppendProxyHeader(nil, 2))(t)
 			if !errors.Is(err, ErrNoRoute) || bytes.Contains(header, []byte("balancer")) {
 				t.Errorf("%+v: %v, PROXY header %q", fields, err, header)
 			}
@@ -127,7 +128,7 @@ func TestAnEndpointIsToldOfTheClientAndOfTrustedBalancersOnly(t *testing.T) {
 		"198.51.100.1": {"198.51.100.1", "PROXY TCP4 198.51.100.1 192.0.2.1 4000 443\r\n"},
 	} {
 		d, err := p.Decide(peerAt(peer, ""), &Request{Forwarded: forwardedFor("1.2.3.4, " + outsider + ", 10.0.0.7")})
-		header := d.Client.AppendProxyHeader(nil, 1)
+		header := must.Value(d.Client.AppendProxyHeader(nil, 1))(t)
 		if got := [2]string{d.Client.ForwardedFor(), string(header)}; err != nil || got != want {
 			t.Errorf("from %s: %q, %v", peer, got, err)
 		}

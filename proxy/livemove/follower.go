@@ -33,7 +33,7 @@ type Opening struct {
 }
 
 // AppendProxyHeader implements [dial.Header].
-func (o *Opening) AppendProxyHeader(dst []byte, version byte) []byte {
+func (o *Opening) AppendProxyHeader(dst []byte, version byte) ([]byte, error) {
 	return o.Header.Append(dst, version)
 }
 

@@ -32,7 +32,7 @@ type search struct {
 const notPinged time.Duration = 0
 
 // prepareLogin fills in Options.Login with the client's PROXY header, WebSocket request and CONNECT, and excludes the current endpoint.
-func (s *search) prepareLogin() {
+func (s *search) prepareLogin() (err error) {
 	login := &s.options.Login
 	opening := s.follower.opening.Value() // The PROXY header and WebSocket request of the client's first login.
 	clientAddr := login.From
@@ -51,7 +51,8 @@ func (s *search) prepareLogin() {
 	connect, level := s.follower.session.Connect()
 	login.Connect = login.Frame(connect)
 	login.Level = level
-	login.Header = login.Dialer.AppendHeader(nil, &opening)
+	login.Header, err = login.Dialer.AppendHeader(nil, &opening)
+	return err
 }
 
 // run logs in at other endpoints and gives the driver the result. It then waits for the end of the move, because the new node may crash and

@@ -94,8 +94,12 @@ func (t *transport) dial(ctx context.Context, _, addr string) (net.Conn, error) 
 	var proxyHeader []byte
 	if t.Dialer.Proxy != noProxyHeader {
 		x := a.exchange
-		if !x.conn.guardAgainstPanic(func() { proxyHeader = x.client.AppendProxyHeader(nil, t.Dialer.Proxy) }) {
-			return nil, &dialError{panics.ErrRecovered}
+		var err error
+		if !x.conn.guardAgainstPanic(func() { proxyHeader, err = x.client.AppendProxyHeader(nil, t.Dialer.Proxy) }) {
+			err = panics.ErrRecovered
+		}
+		if err != nil {
+			return nil, &dialError{err}
 		}
 	}
 	began := time.Now()
