@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 // Limits says which keys a file may contain.
@@ -34,12 +36,14 @@ func Parse(text []byte, limits Limits, messages Messages) ([][]byte, error) {
 	number := 0
 	for line := range bytes.Lines(text) {
 		number++
-		line = bytes.TrimSpace(line)
+		line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\uFEFF"))) // Concatenated files have several byte order marks.
 		if len(line) == 0 {
 			continue
 		}
 		key, err := base64.StdEncoding.AppendDecode(nil, line)
 		switch {
+		case bytes.ContainsRune(line, 0):
+			return nil, fmt.Errorf("line %d %s", number, textfile.HasNUL)
 		case err != nil:
 			return nil, fmt.Errorf(messages.NotBase64, number)
 		case !slices.Contains(limits.Sizes, len(key)):
