@@ -183,7 +183,7 @@ func readToken(file string) (string, error) {
 	}
 	token := strings.TrimSpace(string(text))
 	if strings.ContainsFunc(token, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }) {
-		return "", fmt.Errorf("%s has several lines or is not text: write only the token into it", file)
+		return "", fmt.Errorf("%s has several lines or is not text: write only the token into it, in UTF-8", file)
 	}
 	return token, nil
 }
