@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/safetext"
 )
 
 // reason describes the endpoint's recent failures, and whether they have ejected it (taken it out of service). The text is for the status
@@ -87,9 +89,5 @@ func Describe(err error) string {
 	if inCall, ok := errors.AsType[*os.SyscallError](err); ok && inCall.Err != nil {
 		err = inCall.Err
 	}
-	text := err.Error()
-	if len(text) > maxDescription {
-		text = strings.ToValidUTF8(text[:maxDescription], "") + "…"
-	}
-	return text
+	return safetext.Truncate(err.Error(), maxDescription)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/internal/filecache"
+	"github.com/mqedge/mqedge/internal/safetext"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/forwarded"
@@ -213,8 +214,5 @@ func describeConditions(c *configs.Route) (text, kind string) {
 	if len(parts) == 0 {
 		return allClients, allClients
 	}
-	if text = strings.Join(parts, "; "); len(text) > maxShownText {
-		text = strings.ToValidUTF8(text[:maxShownText], "") + "…"
-	}
-	return text, strings.Join(keys, ",")
+	return safetext.Truncate(strings.Join(parts, "; "), maxShownText), strings.Join(keys, ",")
 }

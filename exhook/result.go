@@ -5,12 +5,12 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 
 	"google.golang.org/grpc/codes"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/safetext"
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
@@ -266,10 +266,7 @@ func printable(text string) string {
 		}
 		return ' '
 	}, text)
-	if utf8.RuneCountInString(text) > maxLength {
-		text = string([]rune(text)[:maxLength]) + "…"
-	}
-	return text
+	return safetext.Truncate(text, maxLength)
 }
 
 // callFailure is the latest call that a provider failed.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/bench/stats"
+	"github.com/mqedge/mqedge/internal/safetext"
 )
 
 // Sizes of the chart in pixels. They leave room for text, since its size depends on the available sans-serif font.
@@ -46,7 +47,7 @@ func (r Report) SVG(w io.Writer) error {
 	}
 	for _, line := range r.footer() {
 		y += footLine
-		text(&b, chartMargin, y, "", shortened(line))
+		text(&b, chartMargin, y, "", safetext.Truncate(line, footChars-1))
 	}
 	width, height := 2*(chartMargin+panelWidth)+panelGap, y+chartMargin
 	_, err := fmt.Fprintf(w, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" font-family="system-ui, 'DejaVu Sans', Arial, sans-serif" font-size="11" fill="%s">
@@ -128,13 +129,6 @@ func text(b *strings.Builder, x, y int, attributes, content string) {
 	fmt.Fprintf(b, `<text x="%d" y="%d" %s>`, x, y, attributes)
 	_ = xml.EscapeText(b, []byte(content)) // a strings.Builder returns no errors
 	b.WriteString("</text>\n")
-}
-
-func shortened(line string) string {
-	if runes := []rune(line); len(runes) > footChars {
-		return string(runes[:footChars-1]) + "…"
-	}
-	return line
 }
 
 // figure formats a value with three significant digits.

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/mqedge/mqedge/internal/safetext"
 )
 
 // Container is a Docker container with mqedge.* labels.
@@ -300,10 +302,7 @@ func (c Container) logKey() string {
 // sanitize turns untrusted text into one short, printable line.
 func sanitize(s string) string {
 	s = strings.Join(strings.FieldsFunc(strings.ToValidUTF8(s, "?"), func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }), " ")
-	if r := []rune(s); len(r) > 160 {
-		s = string(r[:160]) + "…"
-	}
-	return s
+	return safetext.Truncate(s, 160)
 }
 
 func parsePort(text string) (int, error) {

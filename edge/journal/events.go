@@ -6,7 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
+
+	"github.com/mqedge/mqedge/internal/safetext"
 )
 
 const (
@@ -103,15 +104,7 @@ func levelName(l slog.Level) string {
 	return "info"
 }
 
-// truncate cuts s after at most maxValue bytes, at a rune boundary, and marks the cut with an ellipsis.
+// truncate returns a valid copy of the beginning of s. It copies because s may be a small part of a large text.
 func truncate(s string) string {
-	s = strings.ToValidUTF8(s, "\uFFFD")
-	if len(s) <= maxValue {
-		return strings.Clone(s) // It may be a small part of a large text.
-	}
-	n := maxValue
-	for !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n] + "…"
+	return strings.Clone(safetext.Truncate(strings.ToValidUTF8(s, "\uFFFD"), maxValue))
 }

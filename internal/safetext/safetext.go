@@ -4,6 +4,7 @@ package safetext
 
 import (
 	"bytes"
+	"strings"
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -27,6 +28,15 @@ func Shorten(s string, size int) string {
 		tail++
 	}
 	return s[:head] + ellipsis + s[tail:]
+}
+
+// Truncate is like [Shorten], but keeps the first size bytes of s, and appends "…". Use it for a name or a value, which a reader
+// recognises by its beginning.
+func Truncate(s string, size int) string {
+	if len(s) <= size {
+		return s
+	}
+	return strings.ToValidUTF8(s[:size], "") + "…"
 }
 
 // Hidden reports whether a character beyond printable ASCII is one that a terminal or an editor may act on instead of showing it: a C1

@@ -29,3 +29,11 @@ func TestJSONEscapesHiddenCharactersWithoutChangingTheValue(t *testing.T) {
 		t.Errorf("%s is %q, %v", escaped, decoded, err)
 	}
 }
+
+func TestTruncateKeepsWholeCharactersOfTheBeginning(t *testing.T) {
+	for text, want := range map[string]string{"": "", "abcd": "abcd", "abcde": "abcd…", "上海": "上…"} {
+		if got := Truncate(text, 4); got != want {
+			t.Errorf("Truncate(%q, 4) = %q, want %q", text, got, want)
+		}
+	}
+}

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/mqedge/mqedge/internal/safetext"
 )
 
 // NotTransparent is the note about a proxy that connects to endpoints from the address of the client.
@@ -137,7 +138,7 @@ func Quote(s string) string {
 		return s
 	}
 	if len(quoted) > maxQuoted {
-		return strings.ToValidUTF8(quoted[:maxQuoted], "") + `…"`
+		return safetext.Truncate(quoted, maxQuoted) + `"`
 	}
 	return quoted
 }
