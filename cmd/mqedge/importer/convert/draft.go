@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -72,8 +71,8 @@ type Draft struct {
 	unexposedRisks []risk        // Risks (see [Draft.Looser]) whose server got no listener. They are reported only as information.
 	leftOut        []string      // The addresses of listeners that were left out for a risk.
 
-	misencodedValues []string        // See [Result.Misencoded].
-	losesCompression map[string]bool // The listeners that lose WebSocket compression, by their first address.
+	misencoded       []misencodedWord // See [Draft.RecordMisencoded].
+	losesCompression map[string]bool  // The listeners that lose WebSocket compression, by their first address.
 }
 
 // Result is an imported configuration.
@@ -89,8 +88,6 @@ type Result struct {
 	Ports       []Port // All ports of the original.
 	// Undecided has the first address of each listener that has protocol tcp only because the file does not show whether it is for MQTT.
 	Undecided []string
-	// Misencoded has the values of Config in which U+FFFD stands for bytes that are not valid UTF-8, in ascending order.
-	Misencoded []string
 	// Uncompressed has the names of the listeners that lose WebSocket compression, in ascending order.
 	Uncompressed []string
 	// Problems is what `mqedge check` would report if the result were saved as mqedge.yaml on this host, except what Notes already says.
@@ -159,8 +156,9 @@ func (d *Draft) File(name string) string {
 }
 
 // Finish completes the draft, formats it as YAML, and checks it. Without listeners, the result has only notes. The parameters are for the
-// YAML's header: program is nginx or haproxy, and exampleOrigin is a sample FILE:LINE, such as nginx.conf:12.
-func (d *Draft) Finish(file, program, exampleOrigin string) *Result {
+// YAML's header: program is nginx or haproxy, and exampleOrigin is a sample FILE:LINE, such as nginx.conf:12. Finish fails if a value
+// is not UTF-8.
+func (d *Draft) Finish(file, program, exampleOrigin string) (*Result, error) {
 	d.applyGlobalRisks()
 	var found Findings
 	if d.complete != nil {
@@ -173,17 +171,18 @@ func (d *Draft) Finish(file, program, exampleOrigin string) *Result {
 	lost := d.lostBrokers()
 	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut, LostBrokers: lost, Ports: ports, Undecided: d.undecided}
 	if len(d.Config.Listeners) == 0 {
-		return result
+		return result, nil
 	}
 	d.moveAdminToFreePort()
 	d.disableRetriesForAffinity()
-	d.replaceInvalidUTF8(reflect.ValueOf(&d.Config))
-	result.Misencoded = slices.Sorted(slices.Values(d.misencodedValues))
 	result.Uncompressed = d.listenersLosingCompression()
 	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + exampleOrigin +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result.Config = d.Config
 	result.YAML = append([]byte(head), d.recommend(d.Config.Short(d.Comments), found.DeliveryLines)...)
+	if err := d.checkEncoding(result.YAML); err != nil {
+		return nil, err
+	}
 	_, problems := configs.Parse("mqedge.yaml", result.YAML)
 	for _, p := range problems {
 		// Skip the warnings about these keys, because a note already reports them with their line in the original.
@@ -192,7 +191,7 @@ func (d *Draft) Finish(file, program, exampleOrigin string) *Result {
 			result.Problems = append(result.Problems, p)
 		}
 	}
-	return result
+	return result, nil
 }
 
 func (d *Draft) moveAdminToFreePort() {

@@ -1,55 +1,51 @@
 package convert
 
 import (
-	"reflect"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"gopkg.in/yaml.v3"
 )
 
-// replacedBytes is the message about a value of [Result.Misencoded].
-const replacedBytes = "Encoding: the original of %s is not valid UTF-8, which mqedge's configuration cannot hold, so the result has " +
-	"another value: correct the original or rename the file, and import again."
+// misencodedWord is a word of the original that is [Misencoded].
+type misencodedWord struct {
+	at   Place
+	text string
+}
 
 // Misencoded reports whether a text has bytes that are not valid UTF-8, as in a file that was saved as Latin-1. It is also true of
 // [utf8.RuneError], because nginx's parser has already replaced such bytes with that character.
 func Misencoded(text string) bool { return strings.ContainsRune(text, utf8.RuneError) }
 
-// replaceInvalidUTF8 makes all strings in a part of the configuration valid UTF-8, and records the misencoded ones. YAML could hold them
-// only as !!binary, which mqedge does not load.
-//
-// The importers reject such a text where it selects clients, because a rule with a changed text could admit more. This function is for all
-// other values, such as paths and headers. A changed path names a file that does not exist, so mqedge does not start without the file.
-func (d *Draft) replaceInvalidUTF8(v reflect.Value) {
-	switch v.Kind() {
-	case reflect.String:
-		if !Misencoded(v.String()) {
-			return
-		}
-		valid := strings.ToValidUTF8(v.String(), string(utf8.RuneError))
-		v.SetString(valid)
-		if !slices.Contains(d.misencodedValues, valid) {
-			d.misencodedValues = append(d.misencodedValues, valid)
-		}
-	case reflect.Pointer:
-		d.replaceInvalidUTF8(v.Elem())
-	case reflect.Struct:
-		for field, value := range v.Fields() {
-			if field.IsExported() {
-				d.replaceInvalidUTF8(value)
-			}
-		}
-	case reflect.Slice:
-		for i := range v.Len() {
-			d.replaceInvalidUTF8(v.Index(i))
-		}
-	case reflect.Map:
-		for _, key := range v.MapKeys() {
-			// The element of a map cannot be changed in place.
-			element := reflect.New(v.Type().Elem()).Elem()
-			element.Set(v.MapIndex(key))
-			d.replaceInvalidUTF8(element)
-			v.SetMapIndex(key, element)
+// RecordMisencoded remembers the words of a directive that are [Misencoded], so that [Draft.Finish] can name their line.
+func (d *Draft) RecordMisencoded(at Place, words []string) {
+	for _, word := range words {
+		if Misencoded(word) {
+			d.misencoded = append(d.misencoded, misencodedWord{at, word})
 		}
 	}
+}
+
+// checkEncoding refuses a result with a value that is not UTF-8, which mqedge cannot load. It checks the result instead of the original,
+// because the original may have such bytes where they do no harm: in a site that is not imported, or in the packet of a health check.
+func (d *Draft) checkEncoding(result []byte) error {
+	var document any
+	if err := yaml.Unmarshal(result, &document); err != nil { // This decodes the !!binary that stands for invalid UTF-8.
+		return fmt.Errorf("cannot read the result again: %w", err)
+	}
+	values := fmt.Sprint(document)
+	if !Misencoded(values) {
+		return nil
+	}
+	if len(d.misencoded) == 0 {
+		return errors.New("the result would have a path that is not valid UTF-8: rename that file or directory, and import again")
+	}
+	// The first word stands in for one that the translation has changed, because both have the same remedy.
+	inResult := slices.IndexFunc(d.misencoded, func(w misencodedWord) bool { return strings.Contains(values, w.text) })
+	word := d.misencoded[max(inResult, 0)]
+	return fmt.Errorf("%s:%d: %s is not valid UTF-8, which mqedge's configuration cannot hold: save the file as UTF-8, and import again",
+		word.at.File, word.at.Line, Quote(word.text))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func line(n int) convert.Place {
@@ -46,7 +47,7 @@ func TestAListenerIsLeftOutUnlessAllItsRisksAreAccepted(t *testing.T) {
 		addServer(d, "0.0.0.0:1")
 		addServer(d, "0.0.0.0:2", 7)
 		addServer(d, "0.0.0.0:3", 7, 8)
-		r := d.Finish("a.conf", "nginx", "")
+		r := must.Value(d.Finish("a.conf", "nginx", ""))(t)
 		if kept := 3 - len(want); !slices.Equal(r.LeftOut, want) || len(r.Config.Listeners) != kept || len(r.Config.Upstreams) != kept {
 			t.Errorf("accepting %q leaves out %v, and keeps the upstreams %v", accept, r.LeftOut, slices.Collect(maps.Keys(r.Config.Upstreams)))
 		}
@@ -60,7 +61,7 @@ func TestARiskOutsideOfServersLeavesOutEveryListener(t *testing.T) {
 	d := draft(t)
 	addServer(d, "0.0.0.0:1")
 	d.Looser(line(1), "everybody gets in")
-	r := d.Finish("a.conf", "nginx", "")
+	r := must.Value(d.Finish("a.conf", "nginx", ""))(t)
 	const want = "conf/a.conf:1: protect: looser than before: everybody gets in. " +
 		"The listener is left out; to import it with this risk, add --accept-looser=a.conf:1"
 	if r.YAML != nil || d.Empty() || len(r.LeftOut) != 1 || len(r.Notes) != 1 || r.Notes[0].String() != want {
@@ -72,7 +73,8 @@ func TestARiskOfAServerWithoutListenersIsInformation(t *testing.T) {
 	d := draft(t)
 	addServer(d, "0.0.0.0:1")
 	d.Server(func() { d.Looser(line(1), "everybody gets in") })
-	if r := d.Finish("a.conf", "nginx", ""); r.LeftOut != nil || len(r.Notes) != 1 || r.Notes[0].Severity != convert.Information {
+	r := must.Value(d.Finish("a.conf", "nginx", ""))(t)
+	if r.LeftOut != nil || len(r.Notes) != 1 || r.Notes[0].Severity != convert.Information {
 		t.Errorf("%+v", r)
 	}
 }

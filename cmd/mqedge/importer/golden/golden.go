@@ -125,19 +125,21 @@ func Sound(t *testing.T, file string, result *convert.Result, err error) {
 var wordEnd = regexp.MustCompile(`\w\b`)
 
 // SweepInvalidUTF8 imports a text once for each of its words, with the Latin-1 byte for ë appended to that word. No result may contain
-// the byte as !!binary, and the operator must be told of each result that has another character in its place.
+// the byte, or another character in its place.
 func SweepInvalidUTF8(t *testing.T, text string, importText func(string) (*convert.Result, error)) {
 	t.Helper()
 	for _, match := range wordEnd.FindAllStringIndex(text, -1) {
 		before, after := text[:match[1]], text[match[1]:]
 		result, err := importText(before + "\xeb" + after)
-		if err != nil { // The byte has damaged a keyword, so that nothing is left to import.
+		if err != nil { // The value is refused, or the byte has damaged a keyword, so that nothing is left to import.
+			line := fmt.Sprintf(":%d: ", strings.Count(before, "\n")+1)
+			if strings.Contains(err.Error(), "not valid UTF-8") && !strings.Contains(err.Error(), line) {
+				t.Errorf("error = %v, want the line %s", err, line)
+			}
 			continue
 		}
 		Sound(t, "", result, nil)
-		yaml := string(result.YAML)
-		isReported := strings.Contains(strings.Join(result.Messages(!verbose), "\n"), "UTF-8")
-		if strings.Contains(yaml, "!!binary") || convert.Misencoded(yaml) && !isReported {
+		if yaml := string(result.YAML); strings.Contains(yaml, "!!binary") || convert.Misencoded(yaml) {
 			t.Errorf("with the byte after %q, the result is\n%s", before[strings.LastIndexByte(before, '\n')+1:], yaml)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // Import converts an HAProxy configuration to one of mqedge. paths are the files and directories that HAProxy gets with -f. Relative paths
 // in the configuration start from the directory of the first file. Import fails if a file cannot be read, if it is not an HAProxy
-// configuration, or if the configuration contains nothing that mqedge can use.
+// configuration, if a value for the result is not UTF-8, or if the configuration contains nothing that mqedge can use.
 func Import(paths []string, o convert.Options) (*convert.Result, error) {
 	files, err := listFiles(paths)
 	if err != nil {
@@ -60,12 +60,18 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 	}
 	for _, s := range sections {
 		im.reportKeywordNotes(s)
+		for _, l := range s.lines {
+			im.RecordMisencoded(l.at, l.words)
+		}
 		if s.protectsStatistics() {
 			im.note(s.head, convert.ProtectedPage)
 		}
 	}
 	const exampleOrigin = "haproxy.cfg:12" // For the result's header.
-	result := im.Finish(paths[0], "haproxy", exampleOrigin)
+	result, err := im.Finish(paths[0], "haproxy", exampleOrigin)
+	if err != nil {
+		return nil, err
+	}
 	// LostBrokers are frontends for MQTT or hooks that were left out. The caller has a more specific error for them.
 	if im.Empty() && result.LostBrokers == nil {
 		return result, nothingImportedError(named, sections)

@@ -128,6 +128,9 @@ func (r *reader) line(text string, number int) error {
 	if len(words) == 0 {
 		return nil
 	}
+	if strings.ContainsRune(words[0], 0) {
+		return errors.New("it " + textfile.HasNUL)
+	}
 	for _, n := range addressWords(words) {
 		var missing []string
 		if words[n], missing, err = r.expand(words[n]); err != nil {

@@ -278,6 +278,8 @@ func wellFormed(file string, data []byte) error {
 		case t.IsQuoted:
 			words++
 		case strings.HasPrefix(t.Value, "#"):
+		case words == 0 && strings.ContainsRune(t.Value, 0):
+			return failed("it %s", textfile.HasNUL)
 		case t.Value == ";" || t.Value == "{":
 			if words == 0 {
 				return failed("unexpected %q", t.Value)
