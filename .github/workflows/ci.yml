@@ -16,7 +16,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # tests build the released commits
+          fetch-depth: 0 # tests build the previous release
           persist-credentials: false
       - uses: actions/setup-go@v7
         with:
@@ -25,17 +25,3 @@ jobs:
           cache: false # root has its own
       - name: Run .ci/run as root, which namespaces and apt need
         run: sudo env "PATH=$PATH" .ci/run
-
-  # Newcomers have the current release of Go. Our releases are not built with it, so it does not hold back a tag.
-  stable-go:
-    if: github.ref_type != 'tag'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v7
-        with:
-          persist-credentials: false
-      - uses: actions/setup-go@v7
-        with:
-          go-version: stable
-      - run: .ci/without-tools make test

@@ -1,5 +1,5 @@
-# The release workflow does not call this one. Its result depends on chance, so it does not hold back a tag.
-name: Fuzz
+# What takes too long for each change. The release workflow does not call this one, so it does not hold back a tag.
+name: Weekly
 
 on:
   schedule:
@@ -10,6 +10,19 @@ permissions:
   contents: read
 
 jobs:
+  # A newcomer has the current release of Go, no optional tools, and no root.
+  without-tools:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v7
+        with:
+          go-version: stable
+      - run: .ci/without-tools make test
+
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 320 # GitHub allows 360.
