@@ -13,7 +13,7 @@ import (
 // The error is errMalformed.
 func decode(b []byte) (any, error) {
 	r := &reader{rest: b}
-	if r.byte() != format {
+	if r.byte() != messageFormat {
 		return nil, errMalformed
 	}
 	var message any

@@ -86,7 +86,7 @@ func (d delegate) NotifyAlive(node *memberlist.Node) error {
 		n.refusals.add(refusedMalformed, fmt.Sprintf("a member named %.40q", node.Name))
 		return errRefused
 	}
-	if node.DMin > format || node.DMax < format {
+	if node.DMin > messageFormat || node.DMax < messageFormat {
 		n.refusals.addOnce(refusedProtocol, "the member "+node.Name+" at "+addr.String())
 		return errRefused
 	}

@@ -160,7 +160,7 @@ func TestADamagedStateFileIsReplaced(t *testing.T) {
 		announce(t, n, at("emqx", "10.0.0.1:1883")...)
 		sees(t, n, "emqx", "10.0.0.1:1883")
 		n.kill()
-		if saved, err := readState(file); err != nil || saved.Format != format {
+		if saved, err := readState(file); err != nil || saved.Format != stateFormat {
 			t.Errorf("%q: %+v, %v", content, saved, err)
 		}
 	}

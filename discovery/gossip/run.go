@@ -85,7 +85,7 @@ func (n *Node) config() *memberlist.Config {
 	c.Keyring = n.ring
 	c.EnableCompression = false // it costs more for every packet than it saves
 	c.HandoffQueueDepth = 8192
-	c.DelegateProtocolVersion, c.DelegateProtocolMin, c.DelegateProtocolMax = format, format, format
+	c.DelegateProtocolVersion, c.DelegateProtocolMin, c.DelegateProtocolMax = messageFormat, messageFormat, messageFormat
 	d := delegate{n}
 	c.Delegate, c.Events, c.Alive, c.Ping = d, d, d, d
 	c.Logger = log.New(&logWriter{node: n}, "", 0)

@@ -159,7 +159,7 @@ func (sn *snapshots) dropSetsExcept(latest []savedSet) {
 
 // take returns the state to save. It omits this process's own set, and members that have left or were replaced.
 func (sn *snapshots) take(now time.Time) savedState {
-	saved := savedState{Format: format, Saved: now}
+	saved := savedState{Format: stateFormat, Saved: now}
 	for _, m := range sn.catalog.members {
 		if s := sn.catalog.sets[m.Name]; m.Left || s != nil && sn.catalog.isSuperseded(s) {
 			continue

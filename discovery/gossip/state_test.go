@@ -29,7 +29,7 @@ func restored(t *testing.T, o Options) *Node {
 
 func withState(t *testing.T, saved savedState) *Node {
 	t.Helper()
-	saved.Format = format
+	saved.Format = stateFormat
 	known, err := json.Marshal(saved)
 	must.Succeed(t, err)
 	return restored(t, Options{Predecessor: Predecessor{Known: known}})

@@ -71,8 +71,8 @@ func parseState(data []byte) (savedState, error) {
 	if err := json.Unmarshal(data, &saved); err != nil {
 		return saved, err
 	}
-	if saved.Format != format {
-		return saved, fmt.Errorf("the file has format %d, but this version reads format %d", saved.Format, format)
+	if saved.Format != stateFormat {
+		return saved, fmt.Errorf("the file has format %d, but this version reads format %d", saved.Format, stateFormat)
 	}
 	return saved, nil
 }

@@ -11,9 +11,12 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// format is the version of the messages between gossip members. A message consists of the format, its kind and a body. Numbers are
+// messageFormat is the version of the messages between gossip members. A message consists of the format, its kind and a body. Numbers are
 // uvarints; texts and lists begin with their length. Decoding checks syntax and limits, but not whether an endpoint's address is allowed.
-const format = 1
+const messageFormat = 1
+
+// stateFormat is the version of [savedState]. It does not follow messageFormat, because a state file of another version is ignored.
+const stateFormat = 1
 
 // The kinds of messages. A set is all endpoints that one member, its origin, announces. A sequence number identifies its version.
 const (
@@ -90,7 +93,7 @@ type wireRecord struct {
 	secret    bool
 }
 
-func header(kind byte) []byte { return []byte{format, kind} }
+func header(kind byte) []byte { return []byte{messageFormat, kind} }
 
 func encodeDelta(d delta) []byte {
 	b := header(kindDelta)
