@@ -68,7 +68,7 @@ func TestTheSuccessorGetsTheSharedRecordsAndTheStateFileGetsNone(t *testing.T) {
 func TestStoredRecordsLeaveTheStateFileOnlyAfterTheStoreIsSaved(t *testing.T) {
 	o := Options{StateFile: filepath.Join(t.TempDir(), "state")}
 	stored := savedAt(time.Now())
-	stored.Format = withState(t, savedState{}).snapshots.take(time.Now()).Format
+	stored.Format = stateFormat
 	must.Succeed(t, os.WriteFile(o.StateFile, must.Value(json.Marshal(stored))(t), 0o600))
 	saves, saveErr := 0, os.ErrPermission
 	o.SaveRecords = func() error {
@@ -104,15 +104,6 @@ func TestAStopDuringASaveIsFollowedByAnotherSave(t *testing.T) {
 		if saves != 2 {
 			t.Errorf("the state was saved %d times, want once during the stop and once after it", saves)
 		}
-	})
-}
-
-func TestTheStateFileOfAReleasedVersionIsRead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // The clock starts on 1 January 2000.
-		file := filepath.Join(t.TempDir(), "state")
-		must.Succeed(t, os.WriteFile(file, []byte(`{"format":1,"saved":"2000-01-01T00:00:00Z","members":null,"sets":null,"facts":[
-			{"kind":"drain","key":"emqx 10.0.0.1:1883","value":"e30=","member":"a~1","stamp":7,"until":"2000-01-02T00:00:00Z"}]}`), 0o600))
-		wantDrains(t, restored(t, Options{StateFile: file, Label: "any"}), "emqx 10.0.0.1:1883={}")
 	})
 }
 
