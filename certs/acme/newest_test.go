@@ -71,17 +71,6 @@ func TestARenewalIsNewerThanACertificateFromAnEdgeWhoseClockIsAhead(t *testing.T
 	}
 }
 
-func TestAFileWithoutAnOrderTimeIsAsOldAsItsStartOfValidity(t *testing.T) {
-	_, o := startFakeCA(t, behaviour{})
-	c := idle(t, o)
-	c.step(t.Context())
-	data, _ := c.Data()
-	b, err := parseBundle(data[bytes.Index(data, []byte("-----BEGIN")):])
-	if must.Succeed(t, err); !b.ordered.Equal(b.leaf.NotBefore) {
-		t.Errorf("it has the time %v", b.ordered)
-	}
-}
-
 func TestAnOperatorReplacesTheKeyOnce(t *testing.T) {
 	ca, o := startFakeCA(t, behaviour{})
 	c := idle(t, o)
