@@ -80,10 +80,9 @@ func TestEdgesShareTheCertificateOfACAByGossip(t *testing.T) {
 	edgesShareCertificate(t, "tls-alpn-01", mqedge)
 }
 
-func TestCompatEdgesShareTheCertificateOfACAThroughAReleasedMember(t *testing.T) {
-	releases.each(t, func(t *testing.T, r *release) {
-		edgesShareCertificate(t, "tls-alpn-01", r.program(t))
-	})
+func TestCompatEdgesShareTheCertificateOfACAThroughThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	edgesShareCertificate(t, "tls-alpn-01", previousProgram(t))
 }
 
 // edgesShareCertificate starts two edges that know each other only through a member without certificates, which runs the given program.

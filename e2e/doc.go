@@ -22,6 +22,9 @@
 //
 // The rigs badnet, conversation, differential, emqx, journey, keepalived and matrix serve only the scenarios with the same name.
 //
+// The tests named TestCompat run the previous release beside the current version, with the rig releases. Such a test is in the file of its
+// subject if it shares a scenario with another test, and otherwise in compat_SUBJECT_test.go.
+//
 // matrix_test.go checks the promises that hold for every protocol. A new protocol or promise must be added there.
 //
 // emqx_test.go and its rig need the build tag emqx and an image of EMQX. `make test-emqx` runs them.

@@ -120,8 +120,9 @@ func TestAnExclusionEndsWhenASidecarStopsServingHooks(t *testing.T) {
 	sidecarStopsServingHooks(t, mqedge)
 }
 
-func TestCompatAnExclusionEndsOnAReleasedEdgeWhenASidecarStopsServingHooks(t *testing.T) {
-	releases.with(hookGate).each(t, func(t *testing.T, r *release) { sidecarStopsServingHooks(t, r.program(t)) })
+func TestCompatAnExclusionEndsOnThePreviousReleaseWhenASidecarStopsServingHooks(t *testing.T) {
+	t.Parallel()
+	sidecarStopsServingHooks(t, previousProgram(t))
 }
 
 func sidecarStopsServingHooks(t *testing.T, programOfEdge string) {
@@ -192,11 +193,9 @@ func TestWithoutAnyHooksClientsAreServedUnlessTheyAreToBeRefused(t *testing.T) {
 	e.wantNewClientsAt(g.bad, 2)
 }
 
-func TestCompatASidecarTellsTheEdgesWhichNodeLacksItsHooksBesideAReleasedMember(t *testing.T) {
-	releases.each(t, sidecarTellsEdges)
-}
-
-func sidecarTellsEdges(t *testing.T, r *release) {
+func TestCompatASidecarTellsTheEdgesWhichNodeLacksItsHooksBesideThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	previous := previousProgram(t)
 	g := newGated(t)
 	member := func(program, config string) *edge {
 		e := g.prepare(g.section("") + config).withProgram(program)
@@ -204,7 +203,7 @@ func sidecarTellsEdges(t *testing.T, r *release) {
 		e.awaitReady()
 		return e
 	}
-	member(r.program(t), hooking("exhook: {}", g.provider)) // The others join through it.
+	member(previous, hooking("exhook: {}", g.provider)) // The others join through it.
 	e, sidecar := member(mqedge, g.config("")), member(mqedge, hooking("exhook: {}", g.provider))
 	node := g.loadedNode(sidecar, g.bad)
 	node.unloadHooks()

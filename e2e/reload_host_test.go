@@ -85,7 +85,7 @@ func TestAReloadAndAnUpgradeGoOnWaitingForAnAddressThatWasTakenAtTheStart(t *tes
 }
 
 func TestCompatAnotherVersionGoesOnWaitingForATakenAddress(t *testing.T) {
-	releases.with(awaitedAddresses).inBothOrders(t, takenAddressStaysAwaited)
+	asUpgradeAndRollback(t, takenAddressStaysAwaited)
 }
 
 func takenAddressStaysAwaited(t *testing.T, first, second string) {

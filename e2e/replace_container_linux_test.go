@@ -28,7 +28,7 @@ func TestANewContainerTakesTheConnectionsOnUpgradeAndOnStop(t *testing.T) {
 }
 
 func TestCompatAContainerOfAnotherVersionTakesTheConnectionsOnUpgradeAndOnStop(t *testing.T) {
-	releases.with(containerHandover).inBothOrders(t, containersTakeTheConnections)
+	asUpgradeAndRollback(t, containersTakeTheConnections)
 }
 
 // containersTakeTheConnections replaces a container of the first program by one of the other program, and that by one of the first again.

@@ -19,8 +19,9 @@ func TestLongADroppedShareDoesNotReturnAfterTheEdgesAreReplaced(t *testing.T) {
 	}
 }
 
-func TestCompatADroppedShareDoesNotReturnAfterAReleasedEdgeIsReplaced(t *testing.T) {
-	releases.with(lastingShares).each(t, func(t *testing.T, r *release) { droppedShareStaysDropped(t, r.program(t), syscall.SIGTERM) })
+func TestCompatADroppedShareDoesNotReturnAfterThePreviousReleaseIsReplaced(t *testing.T) {
+	t.Parallel()
+	droppedShareStaysDropped(t, previousProgram(t), syscall.SIGTERM)
 }
 
 // droppedShareStaysDropped replaces an edge twice, as a container is replaced: to make a share permanent, and to go back to the first file.

@@ -256,7 +256,7 @@ func TestLongAQuickStopGivesUpTheRequestsOfThePreviousProcess(t *testing.T) {
 }
 
 func TestCompatAQuickStopGivesUpTheRequestsOfAnotherVersion(t *testing.T) {
-	releases.with(boundedQuickStop).inBothOrders(t, quickStopGivesUpPreviousRequests)
+	asUpgradeAndRollback(t, quickStopGivesUpPreviousRequests)
 }
 
 func quickStopGivesUpPreviousRequests(t *testing.T, first, second string) {

@@ -144,7 +144,7 @@ func TestLongAnUpgradeToAFileWithoutGossipWithdrawsTheEndpoints(t *testing.T) {
 }
 
 func TestCompatAnUpgradeToAFileWithoutGossipWithdrawsTheEndpoints(t *testing.T) {
-	releases.with(leavingUpgrades).inBothOrders(t, upgradeLeavesGossip)
+	asUpgradeAndRollback(t, upgradeLeavesGossip)
 }
 
 func upgradeLeavesGossip(t *testing.T, first, second string) {

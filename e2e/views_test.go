@@ -270,7 +270,7 @@ upstreams:
 }
 
 func TestCompatAnotherVersionShowsTheStateOfEachEndpoint(t *testing.T) {
-	releases.with(endpointStates).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		e, addresses := startSituations(t, first)
 		eventually(t, func() string {
 			out, _, _ := runVersion(t, second, "status", "--admin", e.admin)

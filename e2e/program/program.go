@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 )
 
@@ -26,11 +27,18 @@ func Build(file, pkg string, flags ...string) error {
 	return run(buildCommand("", file, pkg, flags...))
 }
 
-// Released builds the source of a released version in a directory, into the file mqedge there.
-func Released(dir string) error {
-	// The standard library and the dependencies come from the build cache. Without optimisation the rest compiles much faster.
-	const unoptimised = "-gcflags=github.com/mqedge/mqedge/...=-N -l -dwarf=false"
-	return run(buildCommand(dir, "mqedge", "./cmd/mqedge", unoptimised))
+// Commit writes the source of a commit into an empty directory, builds its mqedge there, and returns the program. It must be called from a
+// package directly below the repository's root.
+func Commit(dir, commit string) (file string, err error) {
+	source := filepath.Join(dir, "source.tar")
+	if err := run(exec.Command("git", "-C", "..", "archive", "-o", source, commit)); err != nil {
+		return "", fmt.Errorf("cannot read commit %s, which needs git and the complete history: %w", commit, err)
+	}
+	if err := run(exec.Command("tar", "-x", "-f", source, "-C", dir)); err != nil {
+		return "", err
+	}
+	file = filepath.Join(dir, "mqedge")
+	return file, run(buildCommand(dir, file, "./cmd/mqedge"))
 }
 
 func buildCommand(dir, file, pkg string, flags ...string) *exec.Cmd {

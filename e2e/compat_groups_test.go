@@ -80,8 +80,8 @@ func (e *edge) acceptsClientFrom(source net.IP) bool {
 	return err == nil && connack[3] == 0
 }
 
-func TestCompatNodeDrainsAndGroupBlocksReachReleasedAndCurrentEdges(t *testing.T) {
-	releases.with(nodeDrains).with(groupBlocks).inBothOrders(t, func(t *testing.T, first, second string) {
+func TestCompatNodeDrainsAndGroupBlocksReachBothVersions(t *testing.T) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		const reason = "drained by hand on host-1"
 		s := newSite(t)
 		member := func(program string) *edge {
@@ -114,7 +114,7 @@ func TestCompatNodeDrainsAndGroupBlocksReachReleasedAndCurrentEdges(t *testing.T
 }
 
 func TestCompatNodeDrainsAndGroupBlocksSurviveAnUpgradeAndARestart(t *testing.T) {
-	releases.with(nodeDrains).with(groupBlocks).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		const reason = "drained by hand"
 		s := newSite(t)
 		config := s.nameNode(s.upstreamsAndListeners()) // Without gossip nothing else has the records.

@@ -13,7 +13,7 @@ import (
 )
 
 func TestCompatANodeOutsideItsClusterStaysWithoutClientsAfterAHandover(t *testing.T) {
-	releases.with(deliveryVerdicts).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		c := startCheckedCluster(t)
 		lone := c.nodes[2]
 		l := startUpgradableWith(t, first, c.config("emqx", checkLogin))
@@ -36,7 +36,7 @@ func TestCompatANodeOutsideItsClusterStaysWithoutClientsAfterAHandover(t *testin
 }
 
 func TestCompatAProblemKeepsItsBeginningAndIsShownByTheOtherVersion(t *testing.T) {
-	releases.with(problemList).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		const kind = "certificate_urgent"
 		expired := newAuthority(t).issue("edge", ca.Leaf{CommonName: "edge", NotAfter: time.Now().Add(-time.Minute)})
 		l := startUpgradableWith(t, first, fmt.Sprintf(oneCertificate, expired.yaml(), endpoints(startFake(t, acknowledge).address())))
@@ -55,7 +55,7 @@ func TestCompatAProblemKeepsItsBeginningAndIsShownByTheOtherVersion(t *testing.T
 }
 
 func TestCompatTheFleetThatIsLockedOutIsRememberedAfterAHandover(t *testing.T) {
-	releases.with(loginHistory).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		node := startFake(t, acknowledge)
 		l := startUpgradableWith(t, first, fmt.Sprintf(`
 listeners:
@@ -88,7 +88,7 @@ upstreams:
 }
 
 func TestCompatAnEndpointThatRefusesConnectionsStaysDownAfterAHandover(t *testing.T) {
-	releases.with(endpointStates).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		dead := deadAddress(t)
 		l := startUpgradableWith(t, first, mqttTo("emqx", "endpoints: "+endpoints(dead)))
 		if _, err := connect(l.addr("mqtt"), nil, "unlucky"); err == nil {
@@ -103,7 +103,7 @@ func TestCompatAnEndpointThatRefusesConnectionsStaysDownAfterAHandover(t *testin
 }
 
 func TestCompatAProbationContinuesAfterAHandover(t *testing.T) {
-	releases.with(outageHistory).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		nodes := startCheckedCluster(t).nodes
 		const check = "send_proxy: v2, health: {active: {type: mqtt, interval: 100ms, timeout: 1h, rise: 1, fall: 1}}, "
 		l := startUpgradableWith(t, first, mqttTo("emqx", check+"endpoints: "+endpoints(nodes[0].Addr(), nodes[1].Addr(), nodes[2].Addr())))

@@ -13,7 +13,7 @@ import (
 )
 
 func TestCompatConvertedHooksAreServedAfterAHandoverBesideAServerWithoutExHook(t *testing.T) {
-	releases.with(negotiatedHooks).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		passwords := (&provider{hooks: []string{"client.authenticate"}, only: "emqx.exhook.v3."}).start(t, "127.0.0.1:0", nil)
 		stranger := (&provider{only: "another.Service"}).start(t, "127.0.0.1:0", nil)
 		l := startUpgradableWith(t, first, hooking("exhook: {}", passwords, stranger))
@@ -28,7 +28,7 @@ func TestCompatConvertedHooksAreServedAfterAHandoverBesideAServerWithoutExHook(t
 }
 
 func TestCompatANodeThatLacksAHookStaysReportedAfterAHandover(t *testing.T) {
-	releases.with(hooksPerNode).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		presence, passwords := startProvider(t, "127.0.0.1:0", "client.connected"), startProvider(t, "127.0.0.1:0", "client.authenticate")
 		l := startUpgradableWith(t, first, hooking("exhook: {}", presence))
 		earlier := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
@@ -52,7 +52,7 @@ func TestCompatANodeThatLacksAHookStaysReportedAfterAHandover(t *testing.T) {
 }
 
 func TestCompatMissedKeepalivesStillExplainReconnectsAfterAHandover(t *testing.T) {
-	releases.with(lossEvidence).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		l := startUpgradableWith(t, first, fmt.Sprintf(`
 listeners:
   mqtt: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {keepalive_multiplier: 1.5}}
@@ -74,7 +74,7 @@ upstreams:
 }
 
 func TestCompatClientsThatAreStillConnectingAreHandedOverLate(t *testing.T) {
-	releases.with(lateHandover).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		pki := newAuthority(t)
 		l := startUpgradableWith(t, first, fmt.Sprintf(`
 drain: {over: 5m, deadline: 10m}

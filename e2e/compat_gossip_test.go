@@ -7,49 +7,38 @@ import (
 	"testing"
 )
 
-func TestCompatReleasedAndCurrentVersionsFormOneCluster(t *testing.T) {
-	releases.each(t, versionsFormOneCluster)
-}
-
-func versionsFormOneCluster(t *testing.T, r *release) {
-	before := r.program(t)
-	for _, programs := range []struct{ name, agent, old, new string }{
-		{"a released agent", before, before, mqedge},
-		{"an agent of today", mqedge, mqedge, before},
-	} {
-		t.Run(programs.name, func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t)
-			a, b := startFake(t, acknowledge), startFake(t, acknowledge)
-			agent := c.prepare(c.section(announced(a.address()) + ", " + announced(b.address()))).withProgram(programs.agent)
-			agent.launch()
-			agent.awaitReady()
-			var edges []*edge
-			for _, program := range []string{programs.old, programs.new} {
-				e := c.prepare(c.edgeConfig("gossip: emqx", ", state_file: state")).withProgram(program)
-				e.launch()
-				e.awaitReady()
-				edges = append(edges, e)
-			}
-			for i, e := range edges {
-				e.awaitEndpoints("emqx", a.address(), b.address())
-				e.awaitMetric("mqedge_gossip_members", 3)
-				e.command("drain", "emqx", a.address())
-				edges[1-i].awaitDrain("emqx", a.address(), fmt.Sprintf("drained by hand on host-%d", i+2)) // the agent is host-1
-				edges[1-i].command("enable", "emqx", a.address())
-				e.awaitDrain("emqx", a.address(), "")
-			}
-			agent.signal(syscall.SIGTERM)
-			agent.exit()
-			for _, e := range edges {
-				e.awaitEndpoints("emqx")
-			}
-		})
-	}
+func TestCompatBothVersionsFormOneCluster(t *testing.T) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
+		c := newCluster(t)
+		a, b := startFake(t, acknowledge), startFake(t, acknowledge)
+		agent := c.prepare(c.section(announced(a.address()) + ", " + announced(b.address()))).withProgram(first)
+		agent.launch()
+		agent.awaitReady()
+		var edges []*edge
+		for _, program := range []string{first, second} {
+			e := c.prepare(c.edgeConfig("gossip: emqx", ", state_file: state")).withProgram(program)
+			e.launch()
+			e.awaitReady()
+			edges = append(edges, e)
+		}
+		for i, e := range edges {
+			e.awaitEndpoints("emqx", a.address(), b.address())
+			e.awaitMetric("mqedge_gossip_members", 3)
+			e.command("drain", "emqx", a.address())
+			edges[1-i].awaitDrain("emqx", a.address(), fmt.Sprintf("drained by hand on host-%d", i+2)) // the agent is host-1
+			edges[1-i].command("enable", "emqx", a.address())
+			e.awaitDrain("emqx", a.address(), "")
+		}
+		agent.signal(syscall.SIGTERM)
+		agent.exit()
+		for _, e := range edges {
+			e.awaitEndpoints("emqx")
+		}
+	})
 }
 
 func TestCompatAnUpgradeToAnotherServiceKeepsNoEndpointOfThePreviousOne(t *testing.T) {
-	releases.with(serviceHandover).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		c := newCluster(t)
 		blue, green := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
 		c.agentWith(fmt.Sprintf("{service: blue, address: %s}, {service: green, address: %s}", blue, green))
@@ -84,7 +73,7 @@ func TestCompatAnUpgradeToAnotherServiceKeepsNoEndpointOfThePreviousOne(t *testi
 }
 
 func TestCompatAMemberLearnsAfterACrashThatItsFormerEndpointIsObsolete(t *testing.T) {
-	releases.with(obsoleteSets).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		c := newCluster(t)
 		member := func(program, address string) *edge {
 			// The endpoint of a dead member does not expire while it passes the check.

@@ -10,15 +10,12 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-func TestCompatAnUpgradeFromTheReleasedVersionAndBackLosesNothing(t *testing.T) {
-	releases.with(clientHandover).each(t, upgradeLosesNothing)
-}
-
-func upgradeLosesNothing(t *testing.T, r *release) {
-	before := r.program(t)
+func TestCompatTicketsDrainsAndHooksSurviveAnUpgradeAndARollback(t *testing.T) {
+	t.Parallel()
+	previous := previousProgram(t)
 	pki, good, drained := newAuthority(t), startFake(t, acknowledge), startFake(t, acknowledge)
 	p := startProvider(t, "127.0.0.1:0", "client.authenticate")
-	l := newUpgradable(t, fmt.Sprintf(`
+	l := startUpgradableWith(t, previous, fmt.Sprintf(`
 listeners:
   mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
   hooks: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks}
@@ -26,9 +23,6 @@ upstreams:
   emqx: {endpoints: %s}
   hooks: {endpoints: %s, exhook: {}}
 `, pki.server().yaml(), endpoints(good.address(), drained.address()), endpoints(p.addr)))
-	l.install(before)
-	l.launch()
-	l.awaitReady()
 	clients := rememberingClients(pki)
 	for _, client := range clients {
 		resumes(t, l.edge, "mqtts", client)
@@ -38,7 +32,7 @@ upstreams:
 	}
 	loaded, err := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials()).load()
 	must.Succeed(t, err)
-	for _, next := range []struct{ name, program string }{{"today's", mqedge}, {"the released one", before}, {"today's again", mqedge}} {
+	for _, next := range []struct{ name, program string }{{"upgrade", mqedge}, {"rollback", previous}, {"second upgrade", mqedge}} {
 		l.install(next.program)
 		l.upgrade()
 		for version, client := range clients {
@@ -48,7 +42,7 @@ upstreams:
 		}
 		came := drained.came()
 		for range 4 {
-			resumes(t, l.edge, "mqtts", clients[0x0304])
+			resumes(t, l.edge, "mqtts", clients[tls.VersionTLS13])
 		}
 		if drained.came() != came {
 			t.Errorf("%s: a client came to the drained endpoint", next.name)
@@ -65,50 +59,47 @@ upstreams:
 }
 
 func TestCompatTLSConnectionsStayOpenThroughAnUpgradeAndARollback(t *testing.T) {
-	releases.with(clientHandover).each(t, func(t *testing.T, r *release) {
-		pki, node := newAuthority(t), startFake(t, acknowledge)
-		l := startUpgradableWith(t, r.program(t), fmt.Sprintf(`
+	t.Parallel()
+	previous := previousProgram(t)
+	pki, node := newAuthority(t), startFake(t, acknowledge)
+	l := startUpgradableWith(t, previous, fmt.Sprintf(`
 listeners:
   mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
 upstreams:
   emqx: {endpoints: %s}
 `, pki.server().yaml(), endpoints(node.address())))
-		var devices []*device
-		for _, next := range []string{mqedge, r.program(t), mqedge} {
-			for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
-				client := pki.trusting()
-				client.MaxVersion = version
-				d := mustConnect(t, l.addr("mqtts"), client, fmt.Sprint("device-", len(devices)))
-				must.Succeed(t, d.ping())
-				devices = append(devices, d)
-			}
-			l.upgradeTo(next)
-			l.awaitActive("mqtts", len(devices))
-			for _, d := range devices {
-				must.Succeed(t, d.ping())
-			}
+	var devices []*device
+	for _, next := range []string{mqedge, previous, mqedge} {
+		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+			client := pki.trusting()
+			client.MaxVersion = version
+			d := mustConnect(t, l.addr("mqtts"), client, fmt.Sprint("device-", len(devices)))
+			must.Succeed(t, d.ping())
+			devices = append(devices, d)
 		}
-	})
+		l.upgradeTo(next)
+		l.awaitActive("mqtts", len(devices))
+		for _, d := range devices {
+			must.Succeed(t, d.ping())
+		}
+	}
 }
 
-func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
-	releases.with(clientHandover).each(t, func(t *testing.T, r *release) {
+func TestCompatCommandsSurviveAnUpgradeAndARollback(t *testing.T) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		for _, test := range []struct {
-			name, first, second string
-			flags               []string
-			reason              string
+			name, reason string
+			flags        []string
 		}{
-			{"shared by the released version", r.program(t), mqedge, nil, "drained by hand on host-1"},
-			{"shared by the current version", mqedge, r.program(t), nil, "drained by hand on host-1"},
-			{"local in the released version", r.program(t), mqedge, []string{"--local"}, "drained by hand on this edge alone"},
-			{"local in the current version", mqedge, r.program(t), []string{"--local"}, "drained by hand on this edge alone"},
+			{"shared", "drained by hand on host-1", nil},
+			{"local", "drained by hand on this edge alone", []string{"--local"}},
 		} {
 			t.Run(test.name, func(t *testing.T) {
 				t.Parallel()
-				s := newSiteWith(t, r)
+				s := newSite(t)
 				l := newUpgradable(t, s.config())
 				mustWrite(t, l.path("keys"), []byte(s.keys))
-				l.install(test.first)
+				l.install(first)
 				l.launch()
 				l.awaitReady()
 				command := func(name string, args ...string) { l.ownCommand(name, append(args, test.flags...)...) }
@@ -120,7 +111,7 @@ func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 				// The first drain is unfinished at every upgrade, however slow the host is. The second has to finish without another command.
 				command("drain", "emqx", s.spare, "--keep")
 				command("drain", "emqx", s.plain, "--over", "3s")
-				for _, program := range []string{test.second, test.first} {
+				for _, program := range []string{second, first} {
 					l.upgradeTo(program)
 					l.awaitDrain("emqx", s.spare, test.reason)
 					l.awaitDrain("emqx", s.plain, test.reason)
@@ -134,12 +125,12 @@ func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 				// What one version has ended stays ended in the other.
 				l.ownCommand("enable", "emqx", s.plain)
 				l.awaitDrain("emqx", s.plain, "")
-				l.upgradeTo(test.second)
+				l.upgradeTo(second)
 				l.awaitDrain("emqx", s.plain, "")
 				l.ownCommand("enable", "emqx", s.spare)
 				l.ownCommand("route", "mqtt", "next", "0%")
 				l.ownCommand("kick", "--undo", "blocked")
-				l.upgradeTo(test.first)
+				l.upgradeTo(first)
 				l.awaitDrain("emqx", s.spare, "")
 				l.awaitShare("next", 0)
 				l.awaitBlock("blocked", false)

@@ -8,7 +8,7 @@ import (
 )
 
 func TestCompatANodeThatAcceptsAWrongPasswordStaysWithheldAfterAHandover(t *testing.T) {
-	releases.with(passwordChallenge).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		s := newRollingSite(t)
 		checkPasswordsAt(s.n1, s.n2)
 		l := startUpgradableWith(t, first, strings.NewReplacer(roundRobin()...).Replace(s.config()))
@@ -34,7 +34,7 @@ func TestCompatANodeThatAcceptsAWrongPasswordStaysWithheldAfterAHandover(t *test
 }
 
 func TestCompatEnableWaitChallengesANodeThroughAnEdgeOfTheOtherVersion(t *testing.T) {
-	releases.with(passwordChallenge).inBothOrders(t, func(t *testing.T, programOfEdge, programOfCommand string) {
+	asUpgradeAndRollback(t, func(t *testing.T, programOfEdge, programOfCommand string) {
 		s := newRollingSite(t)
 		checkPasswordsAt(s.n2, s.n3)
 		l := startUpgradableWith(t, programOfEdge, s.config())
@@ -47,7 +47,7 @@ func TestCompatEnableWaitChallengesANodeThroughAnEdgeOfTheOtherVersion(t *testin
 }
 
 func TestCompatOnlyAnAuthenticationHookAtASidecarOfTheOtherVersionStartsChallenges(t *testing.T) {
-	releases.with(passwordChallenge).inBothOrders(t, func(t *testing.T, programOfSidecar, programOfEdge string) {
+	asUpgradeAndRollback(t, func(t *testing.T, programOfSidecar, programOfEdge string) {
 		s := newRollingSite(t)
 		checkPasswordsAt(s.n1, s.n2)
 		gossip, authorizer := s.section(""), startProvider(t, "127.0.0.1:0", "client.authorize")

@@ -7,11 +7,9 @@ import (
 )
 
 func TestCompatWaitsAndDryRunsCountTheClientsOfBothVersions(t *testing.T) {
-	releases.with(edgeReports).each(t, waitsCountBothVersions)
-}
-
-func waitsCountBothVersions(t *testing.T, r *release) {
-	inBothDirections(t, r, func(t *testing.T, s *site, from, to *edge, _ string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
+		s := newSite(t)
+		from, to := s.mixedEdges(first, second)
 		crowd(t, to, 6)
 		eventually(t, func() string { // An edge is known to report only some time after it has joined.
 			out, errs, code := runVersion(t, from.cmd.Path, "drain", "--admin", from.admin, "--dry-run", "emqx", s.plain)
@@ -28,7 +26,7 @@ func waitsCountBothVersions(t *testing.T, r *release) {
 }
 
 func TestCompatTheOtherVersionLearnsHowManyConnectionsADrainHasClosed(t *testing.T) {
-	releases.with(closedCounts).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		drained, spare := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
 		c, upstream := newCluster(t), "endpoints: "+endpoints(drained, spare)
 		asked := newUpgradable(t, c.edgeConfig(upstream, ""))

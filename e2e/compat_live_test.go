@@ -9,8 +9,8 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
-// handoversUnderTraffic limits how many tests are in moveAfterEachHandover at once. Each sends thousands of messages a second, and there are
-// several for each release. Together they would starve their own brokers, so that live moves time out.
+// handoversUnderTraffic limits how many tests are in moveAfterEachHandover at once. Each sends thousands of messages a second.
+// Together they would starve their own brokers, so that live moves time out.
 var handoversUnderTraffic = make(chan struct{}, 2)
 
 // moveAfterEachHandover upgrades to the second program and back to the first, and moves the devices from node a to b and back meanwhile.
@@ -27,8 +27,8 @@ func (r *liveRig) moveAfterEachHandover(devices []*liveDevice, a, b liveNode, fi
 	})
 }
 
-func TestCompatClientsMoveLiveAfterAHandoverBetweenReleasedAndCurrentVersions(t *testing.T) {
-	releases.with(liveMoves).inBothOrders(t, func(t *testing.T, first, second string) {
+func TestCompatClientsMoveLiveAfterAnUpgradeAndARollback(t *testing.T) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		a, b := liveNodes(t)
 		r := newLiveRig(t, a, b)
 		r.install(first)
@@ -51,7 +51,7 @@ func TestCompatClientsMoveLiveAfterAHandoverBetweenReleasedAndCurrentVersions(t 
 }
 
 func TestCompatTranslatedClientsStayConnectedAndMoveLiveAfterAHandover(t *testing.T) {
-	releases.with(translatedClients).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		a, b := liveNodes(t)
 		r := newLiveRig(t, a, b)
 		r.configure(r.config(translating))
@@ -71,7 +71,7 @@ func TestCompatTranslatedClientsStayConnectedAndMoveLiveAfterAHandover(t *testin
 }
 
 func TestCompatATranslatedClientIsHandedOverInTheMiddleOfAPacket(t *testing.T) {
-	releases.with(translatedClients).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		a, b := liveNodes(t)
 		r := newLiveRig(t, a, b)
 		r.configure(r.config(translating))

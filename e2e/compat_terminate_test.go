@@ -18,7 +18,7 @@ import (
 )
 
 func TestCompatTerminatedWebSocketDevicesStayConnectedAndMoveLiveAfterAHandover(t *testing.T) {
-	releases.with(terminatedClients).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		a, b := liveNodes(t)
 		r := newLiveRig(t, a, b)
 		r.configure(r.terminatingConfig(allKeysWithoutGrace))
@@ -56,7 +56,7 @@ func wantRelayed(t testing.TB, from, to net.Conn, send, want []byte) {
 }
 
 func TestCompatATerminatedWebSocketIsHandedOverInTheMiddleOfAFrame(t *testing.T) {
-	releases.with(terminatedClients).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		accepted := make(chan net.Conn)
 		node := startFake(t, func(c net.Conn) {
 			select {
@@ -113,7 +113,7 @@ upstreams:
 }
 
 func TestCompatADryRunCountsWhoGainsFromTerminateOnAnEdgeOfTheOtherVersion(t *testing.T) {
-	releases.with(terminatedClients).inBothOrders(t, func(t *testing.T, first, second string) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
 		a, b := liveNodes(t)
 		c, asking, asked := newCluster(t), newLiveRig(t, a, b), newLiveRig(t, a, b)
 		asking.install(first)
