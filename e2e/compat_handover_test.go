@@ -3,11 +3,14 @@ package e2e
 import (
 	"crypto/tls"
 	"fmt"
+	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 )
@@ -104,6 +107,44 @@ upstreams:
 		for _, d := range devices {
 			must.Succeed(t, d.ping())
 			must.Succeed(t, d.leave())
+		}
+	})
+}
+
+func TestCompatDiscoveredEndpointsSurviveAHandoverWhileTheirSourcesAreAway(t *testing.T) {
+	asUpgradeAndRollback(t, func(t *testing.T, first, second string) {
+		c, names, api, pod := newCluster(t), startNameServer(t), kubetest.Start(t), startPod(t, "emqx-0")
+		byDNS, byGossip := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
+		names.set("127.0.0.1")
+		api.Put(pod)
+		agent := c.agentWith(announced(byGossip))
+		l := newUpgradable(t, fmt.Sprintf(`
+listeners:
+  dns: {bind: 127.0.0.1:0, upstream: dns}
+  gossip: {bind: 127.0.0.1:0, upstream: gossip}
+  pods: {bind: 127.0.0.1:0, upstream: pods}
+upstreams:
+  dns: {dns: {name: emqx.example.com, port: %d, resolver: '%s'}}
+  gossip: {gossip: emqx}
+  pods: {%s}
+`, portOf(t, byDNS), names.LocalAddr(), fromKubernetes)+c.section(""))
+		mustWrite(t, l.path("keys"), []byte(c.keys))
+		l.cmd.Env = append(l.cmd.Env, api.Environ()...)
+		l.install(first)
+		l.launch()
+		l.awaitReady()
+		discovered := map[string]string{"dns": byDNS, "gossip": byGossip, "pods": pod.Address}
+		for upstream, address := range discovered {
+			l.awaitEndpoints(upstream, address)
+		}
+
+		names.set()
+		api.Refuse(http.StatusServiceUnavailable, "list")
+		agent.signal(syscall.SIGKILL)
+		agent.exit()
+		l.upgradeTo(second)
+		for name := range discovered {
+			must.Succeed(t, mustConnect(t, l.addr(name), nil, "served-by-"+name).leave())
 		}
 	})
 }

@@ -21,7 +21,7 @@ type situation struct {
 	node, upstream string
 	state          string
 	says           string // A part of the explanation in status, top and the dashboard.
-	up             bool   // The API's older field "up", and the value of mqedge_upstream_endpoint_up.
+	up             bool   // The API's field "up", and the value of mqedge_upstream_endpoint_up.
 	counted        string // The label "state" in mqedge_upstream_endpoints. It is empty for an endpoint outside the pool.
 }
 
@@ -38,6 +38,7 @@ var situations = []situation{
 	{"hook", "hooks", "down", "connection refused", false, "down"},
 	{"well", "announced", "up", "", true, "up"},
 	{"unhealthy", "announced", "withheld", "Docker reports its container as unhealthy", true, "draining"},
+	{"paused", "announced", "withheld", "Docker reports its container as paused", true, "draining"},
 	{"reported", "announced", "down", "its agent reports that it is down", false, ""},
 	{"serviced", "announced", "draining", "not responding", false, ""},
 	{"leaving", "announced", "absent", "its agent reports that it is draining", false, ""},
@@ -86,7 +87,7 @@ func TestLongAllViewsShowTheSameStateOfEachEndpoint(t *testing.T) {
 // address of each node by name.
 func startSituations(t *testing.T, program string) (*edge, map[string]string) {
 	addresses, fakes := make(map[string]string), make(map[string]*fake)
-	for _, node := range []string{"healthy", "drained", "stopped", "idle", "unwatched", "serving", "well", "unhealthy"} {
+	for _, node := range []string{"healthy", "drained", "stopped", "idle", "unwatched", "serving", "well", "unhealthy", "paused"} {
 		fakes[node] = startFake(t, acknowledge)
 		addresses[node] = fakes[node].address()
 	}
@@ -116,7 +117,7 @@ upstreams:
 `, lists["checked"], lists["unused"], lists["single"], lists["passive"], lists["hooks"]) + c.section("")).withProgram(program)
 	e.launchWithoutEndpoints()
 	announceAsAgent(t, c, e, addresses)
-	e.awaitEndpoints("announced", addresses["well"], addresses["unhealthy"])
+	e.awaitEndpoints("announced", addresses["well"], addresses["unhealthy"], addresses["paused"])
 	for _, node := range []string{"drained", "stopped", "unwatched", "serviced"} {
 		e.command("drain", node)
 	}
@@ -139,11 +140,15 @@ func announceAsAgent(t *testing.T, c *cluster, e *edge, addresses map[string]str
 	must.Succeed(t, err)
 	var all []gossip.Announcement
 	for node, health := range map[string]gossip.Health{
-		"well": gossip.Up, "unhealthy": gossip.Down, "reported": gossip.Down, "serviced": gossip.Down, "leaving": gossip.Draining,
+		"well": gossip.Up, "unhealthy": gossip.Up, "paused": gossip.Down,
+		"reported": gossip.Down, "serviced": gossip.Down, "leaving": gossip.Draining,
 	} {
 		facts := map[string]string{"node": node}
-		if node == "unhealthy" {
-			facts["container_state"], facts["check"] = "unhealthy", "up"
+		switch node {
+		case "unhealthy":
+			facts["container_state"] = node
+		case "paused": // An agent of 021041bf announces an impaired container as down, and adds the result of its own check.
+			facts["container_state"], facts["check"] = node, "up"
 		}
 		all = append(all, gossip.Announcement{Service: "emqx", Addr: addresses[node], Health: health, Facts: facts})
 	}
