@@ -46,3 +46,9 @@ func TestAnImportIsRefusedOnlyForBytesThatItCannotUse(t *testing.T) {
 		}
 	}
 }
+
+func TestACarriageReturnDoesNotEndAComment(t *testing.T) {
+	const text = "listen a\n bind :1883\n # was:\r tcp-request connection accept\n tcp-request connection reject if !{ src 10.0.0.0/8 }\n" +
+		" server a 10.0.0.1:1883\n"
+	wantImport(t, text, "allow: [10.0.0.0/8]")
+}

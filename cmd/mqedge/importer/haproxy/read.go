@@ -61,7 +61,7 @@ func read(files []string) (sections []*section, macros []*line, err error) {
 
 func contents(file string) ([]byte, error) {
 	data, err := rawContents(file, maxSize)
-	return textfile.Decode(data), err
+	return convert.Text(data), err
 }
 
 func rawContents(file string, limit int) ([]byte, error) {

@@ -40,3 +40,8 @@ func TestAnImportIsRefusedOnlyForBytesThatItCannotUse(t *testing.T) {
 		}
 	}
 }
+
+func TestACarriageReturnDoesNotEndAComment(t *testing.T) {
+	const text = "stream { server { listen 1883; proxy_pass 10.0.0.1:1883;\n# was:\rallow all;\nallow 10.0.0.0/8; deny all; } }\n"
+	wantImport(t, text, "allow: [10.0.0.0/8]")
+}

@@ -249,7 +249,7 @@ func (r *reader) read(file string) ([]byte, error) {
 	if r.size += int64(len(data)); r.size > maxSize {
 		return nil, fmt.Errorf("%s: with this file the configuration exceeds the maximum of %d MiB", file, maxSize>>20)
 	}
-	return textfile.Decode(data), nil
+	return convert.Text(data), nil
 }
 
 // wellFormed finds text that is not a tree of directives. The parser misinterprets some of it.
