@@ -39,8 +39,8 @@ func Unreported(f maintenance.Fitness) (found Findings, lasting bool) {
 		}
 		switch {
 		case e.State == maintenance.Complete:
-		case e.State == maintenance.TooOld:
-			found, lasting = append(found, name+" is too old to report its checks, so restart it with this version first"), true
+		case e.State == maintenance.TooOld: // A member that has just restarted looks the same until its role record arrives.
+			found = append(found, name+" is too old to report its checks")
 		case e.State == maintenance.Independent:
 			found, lasting = append(found, name+" does not share drains with this one, so add drains to gossip.share on both"), true
 		case e.State == maintenance.Upgrading:

@@ -108,7 +108,7 @@ func TestADrainEmptiesAnUpstreamWithoutAnotherFitEndpoint(t *testing.T) {
 
 func TestOnlySomeMissingReportsAreWorthWaitingFor(t *testing.T) {
 	for state, want := range map[maintenance.ReportState]bool{
-		maintenance.TooOld: true, maintenance.Independent: true,
+		maintenance.Independent: true, maintenance.TooOld: false,
 		maintenance.Silent: false, maintenance.Unreachable: false, maintenance.Upgrading: false, "of_a_later_version": false,
 	} {
 		f := report()
