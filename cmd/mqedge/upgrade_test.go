@@ -54,7 +54,7 @@ func TestUpgradeAlsoAsksAtTheAddressInTheNamedFile(t *testing.T) {
 	}
 }
 
-func TestAnUnsupportedEdgeGetsOneRefusalThatAdvisesARestart(t *testing.T) {
+func TestAnUnsupportedEdgeGetsOneRefusalThatNamesTheUpgradeSteps(t *testing.T) {
 	var changes atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -68,8 +68,8 @@ func TestAnUnsupportedEdgeGetsOneRefusalThatAdvisesARestart(t *testing.T) {
 	}))
 	defer server.Close()
 	addr := server.Listener.Addr().String()
-	want := "the mqedge at " + addr + " is too old for this program, and cannot be upgraded while it runs: " +
-		"stop it with its supervisor or with kill -TERM PID, and then start this version"
+	want := "the mqedge at " + addr + " is too old for this program: use its own program, " +
+		"and upgrade it with the steps for older builds in CHANGELOG.md"
 	for _, line := range []string{"upgrade", "stop", "status", "forget host3"} {
 		var out strings.Builder
 		root := newRoot()

@@ -25,6 +25,7 @@ func roleForPreviousRelease() previousReleaseRole {
 }
 
 // isPreviousRelease recognises 021041bf, which states no protocol, by the newest of its flags. Without this, it would count as too old.
+// The last builds before it have that flag too, and speak the same protocol.
 func (r previousReleaseRole) isPreviousRelease() bool { return r.Fitness }
 
 // previousReleaseReport is part of a [Report]. Without it, `mqedge drain --wait` of 021041bf would say that the edge is too old to notice
