@@ -94,8 +94,10 @@ upstreams:
 			t.Errorf("%s: not resumed after a restart", tls.VersionName(version))
 		}
 	}
-	if text := string(mustRead(t, y.path("state"))); strings.Contains(text, "tickets") {
-		t.Errorf("the state file has secrets: %s", text)
+	for _, file := range []string{"state", "state.records"} {
+		if text := string(mustRead(t, y.path(file))); strings.Contains(text, "tickets") {
+			t.Errorf("the file %s has secrets: %s", file, text)
+		}
 	}
 
 	// Without shared keys, no session is resumed on another edge.
