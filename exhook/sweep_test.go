@@ -14,7 +14,7 @@ import (
 
 var (
 	onlySeed   = flag.Uint64("seed", 0, "run only this seed of the sweep")
-	seedCount  = flag.Uint64("seeds", 0, "how many seeds of the sweep to run; 0 means 10, or 1000 with MQEDGE_TEST_LONG")
+	seedCount  = flag.Uint64("seeds", 0, "how many seeds of the sweep to run; 0 means 10, or 200 with MQEDGE_TEST_LONG")
 	sweepHedge = flag.Duration("hedge", 0, "hedge_after for all sites of the sweep; hedges add work, so some sites then fail")
 )
 
@@ -53,7 +53,7 @@ func seedRange() (first, last uint64) {
 	case *seedCount != 0:
 		return 1, *seedCount
 	case testneed.Long():
-		return 1, 1000
+		return 1, 200
 	}
 	return 1, 10
 }

@@ -23,6 +23,18 @@ jobs:
           go-version: stable
       - run: .ci/without-tools make test
 
+  simulations:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v7
+        with:
+          go-version: stable
+      - run: make simulate
+
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 320 # GitHub allows 360.

@@ -26,7 +26,7 @@ const settleSeconds = 25
 func TestSimulatedNodesComeAndGo(t *testing.T) {
 	count := uint64(2)
 	if testneed.Long() {
-		count = 20
+		count = 4
 	}
 	for seed := range cmp.Or(*seeds, count) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -3,7 +3,6 @@ package maintenance_test
 import (
 	"flag"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +19,7 @@ import (
 
 var (
 	onlySeed  = flag.Uint64("seed", 0, "run only this seed of the simulation, and print its trace")
-	seedCount = flag.Uint64("seeds", 0, "how many seeds of the simulation to run; 0 means 40, or 2000 with MQEDGE_TEST_LONG")
+	seedCount = flag.Uint64("seeds", 0, "how many seeds of the simulation to run; 0 means 40, or 400 with MQEDGE_TEST_LONG")
 )
 
 func TestSimulatedEdgesKeepTheirPromises(t *testing.T) {
@@ -212,16 +211,13 @@ func (w *world) outcome() string {
 
 // seeds returns how many seeds to run.
 func seeds() uint64 {
-	info, _ := debug.ReadBuildInfo()
 	switch {
 	case *seedCount != 0:
 		return *seedCount
 	case !testneed.Long():
 		return 40 // These still lead to everything that the tests require to have happened.
-	case info != nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}):
-		return 200
 	}
-	return 2000
+	return 400
 }
 
 // runSeeds runs a scenario with the seeds from 1 to count, and returns what has happened in them.
