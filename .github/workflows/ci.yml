@@ -12,7 +12,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90 # with an empty build cache
     steps:
       - uses: actions/checkout@v7
         with:
