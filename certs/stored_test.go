@@ -39,7 +39,7 @@ func TestStoredTicketsOpenWhole(t *testing.T) {
 		for _, sample := range samples {
 			t.Run(fmt.Sprint(commit, " ", tls.VersionName(sample.Version), " ", sample.Client), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					time.Sleep(time.Until(sample.Issued.Add(24 * time.Hour))) // The key has been rotated twice.
+					synctest.Sleep(time.Until(sample.Issued.Add(24 * time.Hour))) // The key has been rotated twice.
 					o := Options{
 						Certificates:   []KeyPair{issue(t, testcert.NewCA(t), ca.Leaf{DNSNames: []string{"edge.example"}})},
 						TicketKeysFile: newFolder(t).put("keys", []byte(keys)),

@@ -34,7 +34,7 @@ func TestStoredStateDirectoriesOpenWhole(t *testing.T) {
 	} {
 		t.Run(commit, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				time.Sleep(time.Until(ordered.Add(time.Minute)))
+				synctest.Sleep(time.Until(ordered.Add(time.Minute)))
 				o := Options{ // The names of the files are derived from these.
 					Names: []string{"mqtt.example.com", "broker.example.com"}, Email: "ops@example.com", KeyType: ECDSA256,
 					Directory: "https://127.0.0.1:14000/dir", StateDir: t.TempDir(),

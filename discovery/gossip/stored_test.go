@@ -24,7 +24,7 @@ func TestStoredStateFilesOpenWhole(t *testing.T) {
 				file := "testdata/" + commit + ".json"
 				var sample struct{ Saved time.Time }
 				must.Succeed(t, json.Unmarshal(must.Value(os.ReadFile(file))(t), &sample))
-				time.Sleep(time.Until(sample.Saved))
+				synctest.Sleep(time.Until(sample.Saved))
 
 				n := restored(t, Options{StateFile: file, Label: "plant"})
 				n.snapshots.restoreSets(time.Now())

@@ -18,7 +18,7 @@ func TestStoredStateFilesOpenWhole(t *testing.T) {
 	for commit, saved := range map[string]string{"14d0f7ea": "2027-01-09T18:56:28Z", "021041bf": "2027-01-09T18:57:27Z"} {
 		t.Run(commit, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				time.Sleep(time.Until(must.Value(time.Parse(time.RFC3339, saved))(t)))
+				synctest.Sleep(time.Until(must.Value(time.Parse(time.RFC3339, saved))(t)))
 				p := newProcess(t, "testdata/"+commit+".json")
 				p.Load()
 				if p.log.Len() > 0 {
