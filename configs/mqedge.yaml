@@ -95,7 +95,7 @@ listeners:
     protocol: mqtt
     upstream: emqx                  # The upstream for all clients that match no route. Without it, mqedge refuses these clients.
     # Rules that send different clients to different upstreams. A client takes the first route whose conditions all match. In a condition on
-    # a name or a path, `*` matches any characters. An empty condition, such as `client_id: []`, is ignored with a warning.
+    # a name or a path, `*` matches any characters. An empty condition, such as `client_id: []`, is an error.
     #routes:
       #- upstream: emqx             # The upstream for the matching clients. Required unless the route has `redirect` or `refuse`.
         #protocol: ""               # Matches the detected protocol. Only for listeners with `protocol: auto`.
@@ -175,8 +175,9 @@ listeners:
       # group such as `x25519` for older devices.
       curves: []
       # Client certificate authentication (mTLS). `none` asks for no certificate. `request` verifies a certificate if the client sends one,
-      # but also accepts clients without one. `require` refuses clients without a valid certificate.
-      client_auth: none
+      # but also accepts clients without one. `require` refuses clients without a valid certificate. With `client_ca_file`, you must
+      # write this key.
+      #client_auth: none
       client_ca_file: ""            # A PEM file with the CAs that sign your client certificates.
       # A PEM or DER file with revocation lists (CRLs) for client certificates. Each list must be signed by a CA in `client_ca_file`.
       client_crl_file: ""
@@ -228,7 +229,7 @@ listeners:
     idle_timeout: 600s
     # The allowlist: only clients from these addresses may connect. Behind a load balancer listed in `proxy_protocol.trust` or
     # `websocket.trust_forwarded`, mqedge checks the client address that the load balancer passes on. Without this key, all clients may
-    # connect. An empty list also allows all clients, with a warning.
+    # connect. An empty list is an error.
     #allow: []
     # A file with more `allow` addresses, one per line. Changes apply to new connections without a reload. An empty file is an error.
     #allow_file: ""
@@ -568,7 +569,7 @@ upstreams:
   #key_file: gossip.keys
   #label: mqedge                    # The name of the gossip cluster. Different labels keep apart clusters that share a network and a key.
   # Accepts members, and the endpoints that they announce, only from these networks. Without this key, any address is accepted. An empty
-  # list also accepts any address, with a warning.
+  # list is an error.
   #allow: []
   # A file that saves the endpoints learned through gossip, so that they are known at once after a restart.
   #state_file: ""

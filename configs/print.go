@@ -12,7 +12,7 @@ import (
 )
 
 // YAML returns the whole configuration, including defaults and passwords. Parsing it returns an equal Config. It omits empty restrictions,
-// such as `allow: []`, which would cause warnings. It also omits unset keys such as drain.over, whose mere presence has an effect.
+// such as `allow: []`, which are errors. It also omits unset keys such as drain.over, whose mere presence has an effect.
 func (c *Config) YAML() []byte { return printer{}.file(c) }
 
 // Public is like [Config.YAML], but hides the values that are tagged as secrets. It includes the keys which that method omits, because

@@ -21,7 +21,7 @@ func TestThePrintedConfigLoadsAgainAsItWas(t *testing.T) {
 	examples, err := filepath.Glob("examples/*.yaml")
 	must.Succeed(t, err)
 	texts := map[string]string{
-		"reference": string(reference), "full reference": string(fullReference()), "minimal": minimal,
+		"reference": string(reference), "full reference": validFullReference(), "minimal": minimal,
 		"odd": `
 access_log: {path: "$${literal}/$x", format: '${status} "$reason" # '}
 upstreams:
@@ -43,7 +43,6 @@ listeners:
 		t.Run(name, func(t *testing.T) {
 			first, problems := parseText(dir, text)
 			must.Succeed(t, problems.Err())
-			problems = slices.DeleteFunc(problems, func(p Problem) bool { return strings.Contains(p.Message, "restricts nothing") }) // Such keys are not printed.
 			second, again := parseText(dir, string(first.YAML()))
 			if len(again) != len(problems) {
 				t.Errorf("printed it has other problems: %v", again)

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -33,12 +34,24 @@ func TestTheReferenceFileIsTheDefaults(t *testing.T) {
 	}
 }
 
+// validFullReference is fullReference without the empty restrictions, which show the default but must not be written.
+func validFullReference() string {
+	keys := []string{"allow", "allow_file"}
+	for _, f := range fieldsOf(reflect.TypeFor[Route]()) {
+		if f.restricts() {
+			keys = append(keys, f.key)
+		}
+	}
+	emptyRestriction := regexp.MustCompile(`(?m)^ +(` + strings.Join(keys, "|") + `): (\[\]|"").*\n`)
+	return emptyRestriction.ReplaceAllString(string(fullReference()), "")
+}
+
 func TestTheCommentedKeysOfTheReferenceFileAreTheDefaultsToo(t *testing.T) {
 	dir := t.TempDir()
 	fixtures(t, dir)
-	cfg, problems := parseText(dir, string(fullReference()))
+	cfg, problems := parseText(dir, validFullReference())
 	for _, p := range problems {
-		if wanted := p.Warning && (strings.Contains(p.Message, "port 443 or 80") || strings.Contains(p.Message, "restricts nothing")); !wanted {
+		if wanted := p.Warning && strings.Contains(p.Message, "port 443 or 80"); !wanted {
 			t.Fatal(p)
 		}
 	}

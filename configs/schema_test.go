@@ -19,7 +19,7 @@ func TestTheSchemaAcceptsTheReferenceFileAndTheExamples(t *testing.T) {
 	files, err := filepath.Glob("examples/*.yaml")
 	must.Succeed(t, err)
 	texts := map[string][]byte{
-		"reference": reference, "full reference": fullReference(), "minimal": []byte(minimal),
+		"reference": reference, "full reference": []byte(validFullReference()), "minimal": []byte(minimal),
 		"expanded": []byte(`
 drain: {delay: "${D}"}
 listeners: {a: {bind: ["${B}"], upstream: u, protocol: "${P}", max_connections: "${M:-5}"}}

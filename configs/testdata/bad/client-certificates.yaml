@@ -12,4 +12,8 @@ listeners:
   no-crl: {bind: 0.0.0.0:8008, upstream: emqx, tls: {<<: *tls, client_ca_file: certs/devices-ca.pem, client_crl_file: certs/cert.pem}}
   text: {bind: 0.0.0.0:8009, upstream: emqx, tls: {<<: *tls, client_ca_file: certs/devices-ca.pem, client_crl_file: certs/garbage.pem}}
   no-ca: {bind: 0.0.0.0:8010, upstream: emqx, tls: {<<: *tls, client_auth: none, client_crl_file: certs/devices-crl.pem}}
+  ca-alone:
+    bind: 0.0.0.0:8011
+    upstream: emqx
+    tls: {certificates: [{cert_file: certs/cert.pem, key_file: certs/key.pem}], client_ca_file: certs/devices-ca.pem}
 upstreams: {emqx: {endpoints: [{address: 10.0.0.1:1883}]}}
