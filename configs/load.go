@@ -170,6 +170,7 @@ func decode(r *report, name string, data []byte) *Config {
 	v.Set(defaultOf(v.Type()))
 	d.value(root, v, "", path{})
 	cfg := v.Interface().(Config)
+	cfg.secretReferences = d.secretReferences
 	return &cfg
 }
 

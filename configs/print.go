@@ -11,30 +11,35 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// YAML returns the whole configuration, including defaults and passwords. Parsing it returns an equal Config. It omits empty restrictions,
-// such as `allow: []`, which are errors. It also omits unset keys such as drain.over, whose mere presence has an effect.
-func (c *Config) YAML() []byte { return printer{}.file(c) }
+// YAML returns the whole configuration, including defaults. A secret that comes from another file or a variable appears as its ${…}, and
+// any other secret as it is. Parsing the result returns an equal Config. It omits empty restrictions, such as `allow: []`, which are
+// errors. It also omits unset keys such as drain.over, whose mere presence has an effect.
+func (c *Config) YAML() []byte {
+	root := printer{}.node(reflect.ValueOf(*c), "")
+	c.secretReferences.restore(root, path{})
+	return encodeFile(root)
+}
 
 // Public is like [Config.YAML], but hides the values that are tagged as secrets. It includes the keys which that method omits, because
 // clients of the API rely on them.
 func (c *Config) Public() []byte {
-	return printer{allKeys: true, hideSecrets: true}.file(c.withEffectiveQueues())
+	return encodeFile(printer{allKeys: true, hideSecrets: true}.node(reflect.ValueOf(*c.withEffectiveQueues()), ""))
 }
 
-// printer writes values as in a file.
-type printer struct{ allKeys, hideSecrets bool }
-
-func (p printer) file(c *Config) []byte {
+func encodeFile(root *yaml.Node) []byte {
 	var b bytes.Buffer
 	encoder := yaml.NewEncoder(&b)
 	encoder.SetIndent(2)
 	// A tree of nodes made here cannot fail to encode, nor can a buffer to be written.
-	if err := encoder.Encode(p.node(reflect.ValueOf(*c), "")); err != nil {
+	if err := encoder.Encode(root); err != nil {
 		panic(err)
 	}
 	encoder.Close()
 	return b.Bytes()
 }
+
+// printer writes values as in a file.
+type printer struct{ allKeys, hideSecrets bool }
 
 // node returns v as it is written in a file.
 func (p printer) node(v reflect.Value, tag reflect.StructTag) *yaml.Node {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -52,6 +51,7 @@ listeners:
 			}
 			short := first.Short(map[string]string{"listeners": "a: comment", "upstreams": "# another"})
 			third, again := parseText(dir, string(short))
+			first.secretReferences = nil // Short writes the secrets themselves.
 			if len(again) != len(problems) || !reflect.DeepEqual(first, third) {
 				t.Errorf("in short it is\n%s\nwith %v", short, again)
 			}
@@ -168,6 +168,7 @@ func FuzzParse(f *testing.F) {
 		if err := problems.Err(); err != nil || !reflect.DeepEqual(cfg, again) {
 			t.Fatalf("printed as\n%s\nwith %v", cfg.YAML(), err)
 		}
+		cfg.secretReferences = nil // Short writes the secrets themselves.
 		again, problems = Parse(name, cfg.Short(nil))
 		if err := problems.Err(); err != nil || !reflect.DeepEqual(cfg, again) {
 			t.Fatalf("in short it is\n%s\nwith %v", cfg.Short(nil), err)

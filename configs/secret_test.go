@@ -1,9 +1,13 @@
 package configs
 
 import (
+	"os"
+	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // fillSecrets creates every section below v, with one item in each list, and gives every secret the value. It returns their number.
@@ -48,6 +52,39 @@ func TestNoFieldThatIsTaggedAsASecretIsShown(t *testing.T) {
 	}
 	if kept := strings.Count(string(first.YAML()), "hush"); kept != secrets || secrets == 0 {
 		t.Errorf("the configuration itself has %d of %d secrets", kept, secrets)
+	}
+}
+
+func TestAPrintedSecretStaysInItsFileOrVariable(t *testing.T) {
+	dir := t.TempDir()
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "password"), []byte("hush-file\n"), 0o600))
+	t.Setenv("TOKEN", "hush-variable")
+	cfg, problems := parseText(dir, `
+listeners:
+  mqtt: {bind: ":1883", upstream: emqx.example}
+  web:
+    bind: ":8080"
+    protocol: http
+    request_headers: {Authorization: "Bearer ${TOKEN}"}
+    routes: [{path: /a, upstream: app}, {upstream: app, request_headers: {X-Key: "a ${file:password} b"}}]
+upstreams:
+  app: {endpoints: [10.0.0.2:80]}
+  emqx.example:
+    endpoints: [10.0.0.1:1883, 10.0.0.3:1883]
+    health:
+      active: &login {type: mqtt, username: monitor, password: "${file:password}"}
+      delivery: {username: monitor, password: "$${file:literal}${file:password}"}
+  merged: {endpoints: [10.0.0.4:1883], health: {active: {<<: *login}}}
+`)
+	must.Succeed(t, problems.Err())
+	printed := string(cfg.YAML())
+	if strings.Contains(printed, "hush") {
+		t.Errorf("the printed configuration has a secret:\n%s", printed)
+	}
+	again, problems := parseText(t.TempDir(), printed)
+	must.Succeed(t, problems.Err())
+	if !reflect.DeepEqual(again, cfg) {
+		t.Errorf("in another directory, the printed configuration differs: %q", Changes(cfg, again))
 	}
 }
 

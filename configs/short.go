@@ -18,7 +18,7 @@ import (
 const shortWidth = 100
 
 // Short returns the configuration as a person would write it: only values that differ from the defaults. Parsing the result
-// returns an equal Config. A long list that several sections have is written once, with a YAML anchor.
+// returns the same values. A long list that several sections have is written once, with a YAML anchor.
 //
 // comments maps a path, such as "upstreams.emqx.tries", to the comment beside that value: one line, without the #.
 func (c *Config) Short(comments map[string]string) []byte {

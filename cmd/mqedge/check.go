@@ -64,7 +64,7 @@ Exit codes:
 	}
 	config.add(cmd)
 	jsonFlag(cmd, &asJSON)
-	cmd.Flags().BoolVar(&show, "print", false, "print the configuration with all defaults filled in")
+	cmd.Flags().BoolVar(&show, "print", false, "print the configuration with all defaults; secrets from ${…} stay references")
 	return cmd
 }
 
