@@ -116,6 +116,7 @@ func (a *adminServer) serve(ctx context.Context, o admin.Options) {
 		}
 	}()
 	o.Host, _ = os.Hostname()
+	o.BindHost, _, _ = net.SplitHostPort(a.config.Bind)
 	o.TokenFile, o.ReadTokenFile, o.ProtectReads = a.config.TokenFile, a.config.ReadTokenFile, a.config.ProtectReads
 	if err := admin.New(o).Serve(ctx, a.listener); err != nil {
 		o.Logger.Error("the admin server stopped with an error", "error", err)

@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +20,7 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/hostaddr"
 	"github.com/mqedge/mqedge/internal/resolve"
-	"github.com/mqedge/mqedge/internal/textfile"
+	"github.com/mqedge/mqedge/internal/tokenfile"
 )
 
 // adminFlags are the flags of all commands that contact a running mqedge.
@@ -56,7 +55,7 @@ func (f *adminFlags) client() (*admin.Client, error) {
 		addr, token = f.fromDefaultConfig(firstConfig(localConfig, systemConfig))
 	}
 	if f.tokenFile != "" {
-		if token, err = readToken(f.tokenFile); err != nil {
+		if token, err = tokenfile.Read(f.tokenFile); err != nil {
 			return nil, err
 		}
 		f.origin.tokenFlag = true
@@ -164,26 +163,14 @@ func isRemote(ip netip.Addr) bool {
 	return !hostaddr.IsOwn(ip.WithZone(""), hostaddr.All())
 }
 
-// readConfiguredToken is like readToken, for a file that the configuration names. That file must be regular and not empty.
+// readConfiguredToken is like [tokenfile.Read], for a file that the configuration names. That file must be regular and not empty.
 func readConfiguredToken(file string) (string, error) {
 	if err := checkRegular(file); err != nil {
 		return "", err
 	}
-	token, err := readToken(file)
+	token, err := tokenfile.Read(file)
 	if err == nil && token == "" {
 		return "", fmt.Errorf("%s is empty", file)
 	}
 	return token, err
-}
-
-func readToken(file string) (string, error) {
-	text, err := textfile.Read(file)
-	if err != nil {
-		return "", err
-	}
-	token := strings.TrimSpace(string(text))
-	if strings.ContainsFunc(token, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }) {
-		return "", fmt.Errorf("%s has several lines or is not text: write only the token into it, in UTF-8", file)
-	}
-	return token, nil
 }

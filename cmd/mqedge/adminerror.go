@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -87,6 +88,9 @@ func (o adminOrigin) explainToken(err error) error {
 		return err
 	}
 	cause = fmt.Errorf("cannot get the admin token from %s: %w", o.file, cause)
+	if errors.Is(cause, fs.ErrPermission) {
+		cause = fmt.Errorf("%w: use sudo", cause)
+	}
 	if isOnlyTokenRejection {
 		return cause
 	}

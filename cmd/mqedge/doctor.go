@@ -123,7 +123,7 @@ func runningUpstreams(ctx context.Context, c *configs.Config) []admin.Upstream {
 	}
 	client := admin.NewClient(c.Admin.Bind)
 	if c.Admin.ProtectReads {
-		client.Token, _ = readToken(c.Admin.TokenFile) // The check of the configuration reports a file that cannot be read.
+		client.Token, _ = readConfiguredToken(c.Admin.TokenFile) // The check of the configuration reports a file that cannot be read.
 	}
 	status, err := client.Status(ctx)
 	if err != nil {

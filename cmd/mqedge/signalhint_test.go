@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"io"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -77,12 +79,13 @@ func TestNoProcessIsNamedWhenTheGivenAdminAddressDoesNotAnswer(t *testing.T) {
 }
 
 func TestTheSignalIsNamedWhenTheEdgeRefusesAllChanges(t *testing.T) {
-	addr := new(admintest.Scene).Serve(t, admintest.Anywhere, "")
+	scene := &admintest.Scene{IsOwner: func(net.Conn) (bool, error) { return false, errors.ErrUnsupported }}
+	addr := scene.Serve(t, admintest.Loopback, "")
 	for command, want := range map[string]string{"reload": "kill -HUP PID", "upgrade": "kill -USR2 PID"} {
 		root := newRoot()
 		root.SetErr(io.Discard)
 		root.SetArgs([]string{command, "--admin", addr})
-		if err := root.Execute(); err == nil || !strings.HasPrefix(err.Error(), "changes are refused") || !strings.HasSuffix(err.Error(), want) {
+		if err := root.Execute(); err == nil || !strings.HasPrefix(err.Error(), "changes need a token") || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: %v", command, err)
 		}
 	}

@@ -18,7 +18,7 @@ func TestClientsAreBlockedListedAndLetInAgain(t *testing.T) {
 	if want := (Blocking{Outcome: outcome(true), Ban: Block{ClientID: id, Until: noon.Add(time.Hour), Local: true}, Kicked: 1}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if _, err := c.Block(ctx, "", time.Hour, false); err == nil || err.Error() != "the client id is empty" {
+	if _, err := c.Block(ctx, "", time.Hour, false); err == nil || err.Error() != "the parameter client_id is empty or repeated: give it one value" {
 		t.Errorf("got %v", err)
 	}
 	if err := c.Unblock(ctx, group.Filter{ClientID: "dev-7"}); err != nil {

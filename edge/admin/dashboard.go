@@ -52,39 +52,42 @@ func uiFile(name string) http.HandlerFunc {
 	}
 }
 
-// Access is the response of /api/v1/access. It says whether the caller may make changes, such as a drain.
+// Access is the response of /api/v1/access. It says whether the caller may make changes, such as a drain, and may see clients.
 type Access struct {
-	Changes string `json:"changes"` // Who may: "open" (everybody), "token" (its holders) or "refused" (nobody).
+	// Changes is "token" if changes need the token. Without a token file, it is "open" for root and mqedge's user, and otherwise "refused".
+	Changes string `json:"changes"`
 	Allowed bool   `json:"allowed"` // A change with this request's headers would be allowed.
 	Reason  string `json:"reason"`  // Why Allowed is false.
 
 	ReadToken bool `json:"read_token,omitempty"` // The request has the token that can only read.
+	// Restricted says why the caller may not see clients, events and the configuration. It is empty if the caller may.
+	Restricted string `json:"restricted,omitempty"`
 }
 
-// access serves an [Access]. It authorizes the request as if it were a change.
+// access serves an [Access]. It authorizes the request as if it were a change, and as if it listed clients.
 func (s *Server) access(g *guard) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		a := Access{Changes: g.changePolicy(), Allowed: true}
-		switch denied, err := g.authorizeChange(r); {
-		case err != nil:
-			s.o.Logger.Error("admin: a changing call cannot be authorized", "error", err)
-			a.Allowed, a.Reason = false, tokenFailure(err).text
-		case denied != nil:
-			a.Allowed, a.Reason = false, denied.text
+		a := Access{Changes: "open", Allowed: true}
+		if denied := s.refusalOf(g, r, needsControl); denied != nil {
 			sent, _ := g.tokens.identify(r) // With an error, it is not the read token.
-			a.ReadToken = sent == readToken
+			a = Access{Changes: "refused", Reason: denied.text, ReadToken: sent == readToken}
+		}
+		if g.hasTokenFile() {
+			a.Changes = "token"
+		}
+		if denied := s.refusalOf(g, r, needsDetails); denied != nil {
+			a.Restricted = denied.text
 		}
 		writeJSON(w, http.StatusOK, a)
 	}
 }
 
-// status serves the [Status], which the dashboard and `mqedge status` show.
-func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
-	src := s.o.Source
+// status returns what the dashboard and `mqedge status` show.
+func (s *Server) status(src Source) Status {
 	st := StatusOf(src)
 	st.Version, st.Host = s.o.Version, s.o.Host
 	st.Attention = slicesx.OrEmpty(src.Problems())
-	writeJSON(w, http.StatusOK, st)
+	return st
 }
 
 // StatusOf returns the status without Version, Host and Attention. Package problems derives Attention from this result.

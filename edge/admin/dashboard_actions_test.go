@@ -218,13 +218,40 @@ func takesToken(t *testing.T, b *browser) {
 	p.clean()
 }
 
-func isReadOnly(t *testing.T, b *browser) {
-	p := b.open(t, "http://"+admintest.Busy().Serve(t, admintest.Anywhere, "")+"/")
-	p.says("read-only: admin.token_file is not set")
-	if n := value[int](p, `[...document.querySelectorAll("header button, button.changes")].filter((b) => b.checkVisibility()).length`); n != 0 {
-		t.Errorf("%d buttons", n)
+// visibleSections lists which of the sections that depend on the caller are shown.
+const visibleSections = `["clients", "refused", "events", "restricted"].filter((id) => document.getElementById(id).checkVisibility()).join()`
+
+func showsOnlyTheStatus(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	s.IsOwner = admintest.AnotherUser
+	p, _ := watch(t, b, s)
+	for _, text := range []string{"10.0.0.11:1883", "48,210", "status only", "use sudo there, or set admin.token_file"} {
+		p.says(text)
+	}
+	p.until(visibleSections + ` === "restricted" && document.querySelectorAll("#plots svg[role=img]").length === 8`)
+	const buttons = `document.querySelectorAll("header button, button.changes, td.action button")`
+	if n := value[int](p, `[...`+buttons+`].filter((b) => b.checkVisibility()).length`); n != 0 {
+		t.Errorf("visible buttons = %d, want 0", n)
 	}
 	p.clean()
+}
+
+func showsClientsWithTheToken(t *testing.T, b *browser) {
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte("s3cret\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := admintest.Busy()
+	s.IsOwner = admintest.AnotherUser
+	p := b.open(t, "http://"+s.Serve(t, admintest.Anywhere, file)+"/")
+	p.says("status only: the rest needs the token")
+	p.until(visibleSections + ` === "restricted" && !document.querySelector("dialog").open`)
+	p.press("Enter token…")
+	p.enter("#token-text", "s3cret")
+	p.until(visibleSections + ` === "clients,refused,events"`)
+	p.says("10.9.9.9 is not in proxy_protocol.trust")
+	p.press("Forget token")
+	p.until(visibleSections + ` === "restricted"`)
 }
 
 func standsAlone(t *testing.T, b *browser) {

@@ -32,7 +32,7 @@ func TestTheDashboard(t *testing.T) {
 		"shows hostile text as text":                     showsText,
 		"takes a token and forgets it":                   takesToken,
 		"cannot be used by pages of others":              resistsOthers,
-		"is read-only where nobody may change things":    isReadOnly,
+		"shows another user only the status":             showsOnlyTheStatus,
 	})
 }
 
@@ -59,6 +59,7 @@ func TestLongTheDashboardInDetail(t *testing.T) {
 		"shows the history of a device":                              showsDeviceHistory,
 		"shows limits, and knows when it is the only edge":           standsAlone,
 		"asks for the token if reading is protected":                 asksForTokenToRead,
+		"shows clients to another user who enters the token":         showsClientsWithTheToken,
 		"offers no changes with the read token":                      takesReadToken,
 		"says when mqedge is away, and recovers":                     recovers,
 		"claims nothing before the first status":                     claimsNothingBeforeTheFirstStatus,

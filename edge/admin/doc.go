@@ -6,16 +6,17 @@
 //
 // # Access
 //
-// guard.go decides whether a request is allowed:
+// Each route states the permission that it needs, and guard.go decides who has it. An owner is a process on this host that runs as root or
+// as mqedge's user (caller.go).
 //
-//   - If a token file is configured, every change needs the token. Without a token file, changes are allowed only if the admin address is a
-//     loopback address.
-//   - Everybody who reaches the address may read, unless admin.protect_reads is set. Reading then needs either the token for changes or the
-//     read token (tokens.go). The probes /livez and /readyz and the dashboard's static files never need a token.
+//   - A change needs the admin token. Without a token file, it needs an owner.
+//   - A response that may name clients or show the configuration needs an owner, the admin token or the read token (tokens.go).
+//   - Everybody who reaches the address may read the metrics and the status, from which overview.go removes the details for them.
+//   - With admin.protect_reads, all reading needs a token, except for the probes /livez and /readyz and the dashboard's static files.
 //
 // # Adding a field
 //
 // The responses consist of the snapshot types of the packages that own the state, and types.go combines these types. So a field that you
 // add to such a type appears in the API by itself. To show the field to people, also add it to package terminal for the command line, or to
-// the dashboard's files in the directory ui.
+// the dashboard's files in the directory ui. If a field of the status can name a client or quote a file, hide it in overview.go.
 package admin

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -32,8 +33,12 @@ func TestWhoMayChangeThings(t *testing.T) {
 		{"a rebound name", loopback, "", []string{"Host: evil.example", "Origin: http://evil.example"}, 403, "use an IP address or localhost"},
 		{"loopback with a token configured", loopback, tokenFile, nil, 401, "Authorization: Bearer"},
 		{"and sent", loopback, tokenFile, []string{"Authorization: Bearer s3cret"}, 200, ""},
-		{"beyond loopback without one", anywhere, "", nil, 403, "set admin.token_file"},
-		{"beyond loopback, whatever is sent", anywhere, "", []string{"Authorization: Bearer "}, 403, "set admin.token_file"},
+		{"beyond loopback without one", anywhere, "", nil, 200, ""},
+		{"beyond loopback from another origin", anywhere, "", []string{"Origin: http://evil.example"}, 403, "another origin"},
+		{"beyond loopback by a rebound name", anywhere, "", []string{"Host: evil.example"}, 403, "use an IP address or localhost"},
+		{"by the name in admin.bind", anywhere, "", []string{"Host: Edge-1.internal:9901"}, 200, ""},
+		{"through a reverse proxy", loopback, "", []string{"X-Forwarded-For: 203.0.113.7"}, 403, "use sudo"},
+		{"through a proxy with the standard header", loopback, "", []string{"Forwarded: for=203.0.113.7"}, 403, "use sudo"},
 		{"the token", anywhere, tokenFile, []string{"Authorization: bearer s3cret", "Host: edge.example.com"}, 200, ""},
 		{"no token", anywhere, tokenFile, nil, 401, "Authorization: Bearer"},
 		{"a wrong token", anywhere, tokenFile, []string{"Authorization: Bearer s3cre"}, 401, "Authorization: Bearer"},
@@ -66,6 +71,7 @@ func TestATokenIsReplacedByWritingTheFile(t *testing.T) {
 	}{
 		{"one", "one", 200}, {"two\n", "one", 401}, {"two\n", "two", 200}, {" \n", "", 500},
 		{"\uFEFFone\r\n", "one", 200}, {"\uFEFFone", "\uFEFFone", 200}, {"\xff\xfea\x00b\x00", "ab", 200}, {"\uFEFF", "", 500},
+		{"# rotated\none\n", "one", 500},
 	} {
 		if err := os.WriteFile(tokenFile, []byte(step.content), 0o600); err != nil {
 			t.Fatal(err)
@@ -91,7 +97,11 @@ func TestAPageWhoseNameWasMadeToResolveToThisHostIsToldNothing(t *testing.T) {
 				t.Errorf("%s at %s: %d %s", path, host, got.status, got.body)
 			}
 		}
-		if got := ask(t, http.MethodGet, public, path, "Host: edge.example.com"); got.status != http.StatusOK {
+		want := http.StatusForbidden
+		if slices.Contains(strings.Fields(overviewRoutes), path) {
+			want = http.StatusOK
+		}
+		if got := ask(t, http.MethodGet, public, path, "Host: edge.example.com"); got.status != want {
 			t.Errorf("%s beyond loopback: %d %s", path, got.status, got.body)
 		}
 	}

@@ -33,7 +33,7 @@ func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) {
 	writeResult(w, Rebalance{Upstream: upstream, Over: over.Seconds(), On: outcome.On, Override: outcome.Override}, err)
 }
 
-// Rebalance spreads the connected clients of an upstream evenly over its endpoints. It takes a drain's options, but ignores how.Keep.
+// Rebalance spreads the connected clients of an upstream evenly over its endpoints. It takes a drain's options, except how.Keep.
 func (c *Client) Rebalance(ctx context.Context, upstream string, how Drain) (Rebalance, error) {
 	return request[Rebalance](ctx, c, http.MethodPost, "/api/v1/upstreams/"+url.PathEscape(upstream)+"/rebalance"+drainQuery(how))
 }

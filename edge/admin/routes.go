@@ -15,6 +15,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/mqedge/mqedge/internal/slicesx"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 const apiIndex = `mqedge admin address
@@ -53,7 +54,7 @@ GET  /api/v1/status                everything that mqedge status shows
 GET  /api/v1/events                ?since=ID
 GET  /api/v1/history               ?since=NUMBER
 GET  /api/v1/history/day           the mean, minimum and maximum of every five minutes
-GET  /api/v1/access                whether the sender of this request is allowed to make changes
+GET  /api/v1/access                whether the sender of this request may make changes and see clients
 GET  /api/v1/config
 POST /api/v1/reload
 POST /api/v1/upgrade                starts the program again, which takes over the connections
@@ -100,8 +101,23 @@ const unknownPath = "there is nothing at"
 
 const profilePath = "/debug/pprof/"
 
-// methods are the handlers of one path. The GET handler also serves HEAD. Every other method counts as a change.
-type methods map[string]http.HandlerFunc
+// methods are the operations of one path. The one for GET also serves HEAD.
+type methods map[string]operation
+
+// operation is what one method does at one path.
+type operation struct {
+	serve      http.HandlerFunc
+	needs      permission
+	parameters []string // All that a change accepts.
+}
+
+// change returns an operation that changes something, and refuses any parameter that is not listed.
+func change(serve http.HandlerFunc, parameters ...string) operation {
+	return operation{serve: serve, needs: needsControl, parameters: parameters}
+}
+
+// read returns an operation that changes nothing and shows no secret, because the read token can call it. It may name clients.
+func read(serve http.HandlerFunc) operation { return operation{serve: serve, needs: needsDetails} }
 
 // handler serves all routes. loopback says whether the server is bound to a loopback address.
 func (s *Server) handler(loopback bool) http.Handler {
@@ -116,90 +132,94 @@ func (s *Server) handler(loopback bool) http.Handler {
 	return mux
 }
 
-// routes returns the handlers by their patterns. A GET handler must change nothing and show no secret, because the read token can call it.
+// routes returns the operations by their patterns.
 func (s *Server) routes(g *guard) map[string]methods {
-	all := make(map[string]methods)
-	route := func(pattern string, m methods) { all[pattern] = m }
-	snapshotRoute := func(pattern string, snapshot func() any) {
-		route(pattern, methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, http.StatusOK, snapshot()) }})
+	all := s.openRoutes(g)
+	get := func(pattern string, serve http.HandlerFunc) { all[pattern] = methods{http.MethodGet: read(serve)} }
+	post := func(pattern string, serve http.HandlerFunc, parameters ...string) {
+		all[pattern] = methods{http.MethodPost: change(serve, parameters...)}
 	}
-	src := s.o.Source
+	unblock := change(s.unblock, group.Parameters()...)
 
-	route("/{$}", methods{http.MethodGet: uiFile("index.html")})
-	route("/ui/{file}", methods{http.MethodGet: uiFile("")})
-	route("/api/v1/{$}", methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, apiIndex) }})
-	route("/livez", methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok\n") }})
-	route("/readyz", methods{http.MethodGet: s.ready})
-	route("/metrics", methods{http.MethodGet: promhttp.HandlerFor(s.o.Gatherer, promhttp.HandlerOpts{
-		ErrorHandling:       promhttp.ContinueOnError,
-		ErrorLog:            slog.NewLogLogger(s.o.Logger.Handler(), slog.LevelWarn),
-		MaxRequestsInFlight: 4,
-	}).ServeHTTP})
-
-	snapshotRoute("/api/v1/problems", func() any { return slicesx.OrEmpty(src.Problems()) })
-	snapshotRoute("/api/v1/listeners", func() any { return slicesx.OrEmpty(src.Listeners()) })
-	snapshotRoute("/api/v1/upstreams", func() any { return slicesx.OrEmpty(src.Upstreams()) })
-	snapshotRoute("/api/v1/members", func() any { return slicesx.OrEmpty(src.Members()) })
-	route("/api/v1/members/{member}/forget", methods{http.MethodPost: s.forget})
-	snapshotRoute("/api/v1/announcements", func() any { return src.Announcements() })
-	snapshotRoute("/api/v1/certificates", func() any { return slicesx.OrEmpty(src.Certificates()) })
-	snapshotRoute("/api/v1/version", func() any { return s.o.Version })
-	route("/api/v1/status", methods{http.MethodGet: s.status})
-	route("/api/v1/events", methods{http.MethodGet: s.events})
-	route("/api/v1/history", methods{http.MethodGet: s.history})
-	route("/api/v1/history/day", methods{http.MethodGet: s.day})
-	route("/api/v1/access", methods{http.MethodGet: s.access(g)})
-	route("/api/v1/config", methods{http.MethodGet: s.config})
-	route("/api/v1/connections", methods{http.MethodGet: s.connections, http.MethodDelete: s.kick})
-	route("/api/v1/connections/groups", methods{http.MethodGet: s.connectionGroups})
-	route("/api/v1/connections/history", methods{http.MethodGet: s.deviceHistory})
-	route(allEdgesPath, methods{http.MethodGet: s.findDevice})
-	route("/api/v1/refused", methods{http.MethodGet: s.refused})
-	route("/api/v1/refused/groups", methods{http.MethodGet: s.refusedGroups})
-	route("/api/v1/reconnects", methods{http.MethodGet: s.reconnects})
-	route("/api/v1/reload", methods{http.MethodPost: s.reload})
-	route("/api/v1/upgrade", methods{http.MethodPost: s.upgrade})
-	route("/api/v1/reopen", methods{http.MethodPost: s.reopen})
-	route(stopPath, methods{http.MethodPost: s.stop})
-	route("/api/v1/listeners/{listener}/routes/{upstream}", methods{http.MethodPost: s.setShare})
-	snapshotRoute("/api/v1/drains", func() any { return src.Drains() })
-	route("/api/v1/blocked", methods{
-		http.MethodGet: func(w http.ResponseWriter, _ *http.Request) {
-			writeJSON(w, http.StatusOK, slicesx.OrEmpty(src.Blocked()))
-		},
-		http.MethodPost:   s.block,
-		http.MethodDelete: s.unblock,
-	})
-	route(kickPath, methods{http.MethodPost: s.kickGroup, http.MethodDelete: s.unblock})
-	route(kickPath+"/preview", methods{http.MethodGet: s.kickGroup}) // kickGroup makes a dry run unless the method is POST.
-	route("/api/v1/drains/{command}", methods{http.MethodGet: s.drainProgress})
-	route("/api/v1/upstreams/{upstream}/rebalance", methods{http.MethodPost: s.rebalance})
-	route("/api/v1/upstreams/{upstream}/rebalance/cancel", methods{http.MethodPost: s.cancelRebalance})
-	route("/api/v1/listeners/{listener}/move/force", methods{http.MethodPost: s.forceReroute})
-	for _, target := range []string{"/api/v1/hosts/{host}", "/api/v1/nodes/{node}", "/api/v1/upstreams/{upstream}/endpoints/{endpoint}", "/api/v1/endpoints/{endpoint}"} {
-		route(target+"/drain", methods{http.MethodPost: s.drain})
-		route(target+"/drain/preview", methods{http.MethodGet: s.previewDrain})
-		route(target+"/drain/forecast", methods{http.MethodGet: s.forecastDrain})
-		route(target+"/fitness", methods{http.MethodGet: s.fitness})
-		route(target+"/challenge", methods{http.MethodPost: s.challenge})
-		route(target+"/enable", methods{http.MethodPost: s.enable})
+	get("/api/v1/events", s.events) // Events include the URLs of changes, such as a block.
+	get("/api/v1/config", s.config)
+	all["/api/v1/connections"] = methods{http.MethodGet: read(s.connections), http.MethodDelete: change(s.kick, "client_id")}
+	get("/api/v1/connections/groups", s.connectionGroups)
+	get("/api/v1/connections/history", s.deviceHistory)
+	get(allEdgesPath, s.findDevice)
+	get("/api/v1/refused", s.refused)
+	get("/api/v1/refused/groups", s.refusedGroups)
+	get("/api/v1/reconnects", s.reconnects)
+	all["/api/v1/blocked"] = methods{
+		http.MethodGet: read(s.blocked), http.MethodPost: change(s.block, "client_id", "for", "local"), http.MethodDelete: unblock,
 	}
-
-	for path, h := range map[string]http.HandlerFunc{
+	all[kickPath] = methods{http.MethodPost: change(s.kickGroup, kickParameters()...), http.MethodDelete: unblock}
+	get(kickPath+"/preview", s.previewKick)
+	post("/api/v1/reload", s.reload)
+	post("/api/v1/upgrade", s.upgrade)
+	post("/api/v1/reopen", s.reopen)
+	post(stopPath, s.stop)
+	post("/api/v1/members/{member}/forget", s.forget)
+	post("/api/v1/listeners/{listener}/routes/{upstream}", s.setShare, "share", "local")
+	post("/api/v1/listeners/{listener}/move/force", s.forceReroute, "local")
+	post("/api/v1/upstreams/{upstream}/rebalance", s.rebalance, "over", "force", "local")
+	post("/api/v1/upstreams/{upstream}/rebalance/cancel", s.cancelRebalance, "local")
+	get("/api/v1/drains/{command}", s.drainProgress)
+	for _, target := range []string{
+		"/api/v1/hosts/{host}", "/api/v1/nodes/{node}", "/api/v1/upstreams/{upstream}/endpoints/{endpoint}", "/api/v1/endpoints/{endpoint}",
+	} {
+		post(target+"/drain", s.drain, "over", "keep", "force", "local", "unless_empty")
+		get(target+"/drain/preview", s.previewDrain)
+		get(target+"/drain/forecast", s.forecastDrain)
+		get(target+"/fitness", s.fitness)
+		post(target+"/challenge", s.challenge)
+		post(target+"/enable", s.enable, "local")
+	}
+	for path, serve := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
-		route(profilePath+path, methods{http.MethodGet: func(w http.ResponseWriter, r *http.Request) {
-			if denied := g.authorizeProfile(r); denied != nil {
-				writeError(w, denied.status, denied.text)
-				return
-			}
-			h(w, r)
-		}})
+		all[profilePath+path] = methods{http.MethodGet: {serve: serve, needs: needsProfiles}}
 	}
 	return all
 }
 
-// dispatch picks the handler by method, and runs it if the guard allows the request.
+// openRoutes returns the routes that everybody may read by default. They must neither name a client nor quote the configuration.
+func (s *Server) openRoutes(g *guard) map[string]methods {
+	all := make(map[string]methods)
+	get := func(pattern string, needs permission, serve http.HandlerFunc) {
+		all[pattern] = methods{http.MethodGet: {serve: serve, needs: needs}}
+	}
+	snapshot := func(pattern string, of func(Source) any) {
+		get(pattern, needsOverview, func(w http.ResponseWriter, r *http.Request) { writeJSON(w, http.StatusOK, of(s.sourceFor(g, r))) })
+	}
+
+	get("/{$}", needsNothing, uiFile("index.html"))
+	get("/ui/{file}", needsNothing, uiFile(""))
+	get("/livez", needsNothing, func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok\n") })
+	get("/readyz", needsNothing, s.ready)
+	get("/metrics", needsOverview, promhttp.HandlerFor(s.o.Gatherer, promhttp.HandlerOpts{
+		ErrorHandling:       promhttp.ContinueOnError,
+		ErrorLog:            slog.NewLogLogger(s.o.Logger.Handler(), slog.LevelWarn),
+		MaxRequestsInFlight: 4,
+	}).ServeHTTP)
+	get("/api/v1/{$}", needsOverview, func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, apiIndex) })
+	get("/api/v1/access", needsOverview, s.access(g))
+	get("/api/v1/history", needsOverview, s.history)
+	get("/api/v1/history/day", needsOverview, s.day)
+
+	snapshot("/api/v1/status", func(src Source) any { return s.status(src) })
+	snapshot("/api/v1/problems", func(src Source) any { return slicesx.OrEmpty(src.Problems()) })
+	snapshot("/api/v1/listeners", func(src Source) any { return slicesx.OrEmpty(src.Listeners()) })
+	snapshot("/api/v1/upstreams", func(src Source) any { return slicesx.OrEmpty(src.Upstreams()) })
+	snapshot("/api/v1/members", func(src Source) any { return slicesx.OrEmpty(src.Members()) })
+	snapshot("/api/v1/announcements", func(src Source) any { return src.Announcements() })
+	snapshot("/api/v1/certificates", func(src Source) any { return slicesx.OrEmpty(src.Certificates()) })
+	snapshot("/api/v1/drains", func(src Source) any { return src.Drains() })
+	snapshot("/api/v1/version", func(Source) any { return s.o.Version })
+	return all
+}
+
+// dispatch picks the operation by method, and runs it if the guard allows the request.
 func (s *Server) dispatch(g *guard, m methods) http.Handler {
 	allowed := make([]string, 0, len(m)+1)
 	for method := range m {
@@ -216,43 +236,50 @@ func (s *Server) dispatch(g *guard, m methods) http.Handler {
 		if method == http.MethodHead {
 			method = http.MethodGet
 		}
-		h, ok := m[method]
+		op, ok := m[method]
 		if !ok {
 			w.Header().Set("Allow", allow)
 			writeError(w, http.StatusMethodNotAllowed, fmt.Sprintf("the method %.20s is not allowed for this path: use %s", r.Method, allow))
 			return
 		}
-		isChange, authorize := method != http.MethodGet, g.authorizeRead
-		if isChange {
-			authorize = g.authorizeChange
+		switch denied := s.refusalOf(g, r, op.needs); {
+		case denied != nil:
+			denied.write(w)
+		case op.needs == needsControl:
+			s.serveChange(w, r, op)
+		default:
+			op.serve(w, r)
 		}
-		denied, err := authorize(r)
-		if err != nil {
-			s.o.Logger.Error("admin: a call cannot be authorized", "error", err)
-			denied = new(tokenFailure(err))
-		}
-		if denied != nil {
-			if denied.status == http.StatusUnauthorized {
-				w.Header().Set("WWW-Authenticate", "Bearer")
-			}
-			writeError(w, denied.status, denied.text)
-			return
-		}
-		if isChange {
-			s.o.Logger.Info("admin: changing call", "method", r.Method, "path", r.URL.RequestURI(), "peer", r.RemoteAddr)
-			if s.o.WrapCommand != nil {
-				h = s.o.WrapCommand(h)
-			}
-		}
-		h(w, r)
 	})
+}
+
+// refusalOf returns why a request is refused, or nil.
+func (s *Server) refusalOf(g *guard, r *http.Request, needed permission) *refusal {
+	denied, err := g.authorize(r, needed)
+	if err != nil {
+		s.o.Logger.Error("admin: a call cannot be authorized", "error", err)
+		return new(tokenFailure(err))
+	}
+	return denied
+}
+
+func (s *Server) serveChange(w http.ResponseWriter, r *http.Request, op operation) {
+	if err := checkParameters(r, op.parameters); err != nil {
+		writeError(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	s.o.Logger.Info("admin: changing call", "method", r.Method, "path", r.URL.RequestURI(), "peer", r.RemoteAddr)
+	if s.o.WrapCommand != nil {
+		op.serve = s.o.WrapCommand(op.serve)
+	}
+	op.serve(w, r)
 }
 
 func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	if s.o.TryEndpoints != nil {
 		s.o.TryEndpoints(r.Context())
 	}
-	switch ok, why := s.o.Source.Ready(); {
+	switch ok, why := (overview{s.o.Source}).Ready(); {
 	case !ok:
 		writeText(w, http.StatusServiceUnavailable, why+"\n")
 	case why != "":

@@ -139,14 +139,17 @@ type Options struct {
 	Gatherer  prometheus.Gatherer
 	Version   Version
 	Host      string       // This host's name.
+	BindHost  string       // The host in admin.bind, which may be a name.
 	TokenFile string       // Holds the bearer token that changes need. It is read for each request, so the token can be rotated.
 	Logger    *slog.Logger // Nil means slog.Default().
 
-	// ProtectReads requires the token for every request that shows data. It needs a TokenFile.
+	// ProtectReads requires a token for every request that shows data, also from root and for the metrics. It needs a TokenFile.
 	ProtectReads bool
 	// ReadTokenFile holds a second token, which allows neither changes nor profiles. It is optional, and needs a TokenFile.
 	ReadTokenFile string
 
+	// IsOwner decides which connections need no token. Nil means the function [IsOwner].
+	IsOwner func(net.Conn) (bool, error)
 	// TryEndpoints is called before /readyz asks the source. It may block for a moment, to find out whether an endpoint works. It may be nil.
 	TryEndpoints func(context.Context)
 	// WrapCommand wraps the handler of each authorized request that may change something. It may be nil.
@@ -169,6 +172,9 @@ func New(o Options) *Server {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
+	if o.IsOwner == nil {
+		o.IsOwner = IsOwner
+	}
 	return &Server{o: o, grace: 2 * time.Second}
 }
 
@@ -177,6 +183,7 @@ func New(o Options) *Server {
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	hs := &http.Server{
 		Handler:           s.handler(boundToLoopback(l.Addr())),
+		ConnContext:       s.withCaller,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,
 		WriteTimeout:      writeTimeout, // pprof extends it by the seconds of the profile

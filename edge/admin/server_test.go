@@ -324,7 +324,7 @@ func serve(t *testing.T, p acts, bind, tokenFile string) (addr string) {
 	gatherer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "mqedge_answer"}, func() float64 { return 42 }))
 	s := New(Options{
 		Source: p, Control: p, Gatherer: gatherer, TokenFile: tokenFile, Logger: slog.New(slog.DiscardHandler),
-		Version: Version{Version: "1.2.3", Started: noon},
+		Version: Version{Version: "1.2.3", Started: noon}, BindHost: "edge-1.internal", IsOwner: owner,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)

@@ -23,7 +23,7 @@ func TestAShareIsAPercentageOrThatOfTheFile(t *testing.T) {
 	if !reflect.DeepEqual(p.drained, want) {
 		t.Errorf("got %q", p.drained)
 	}
-	for _, share := range []string{"", "20", "-1%", "100.1%", "NaN%", "half"} {
+	for _, share := range []string{"20", "-1%", "100.1%", "NaN%", "half"} {
 		if _, err := c.SetShare(context.Background(), "mqtt", "emqx", share, false); err == nil || !strings.Contains(err.Error(), "write a percentage") {
 			t.Errorf("%q: %v", share, err)
 		}

@@ -1,14 +1,13 @@
 package admin
 
 import (
-	"bytes"
 	"crypto/subtle"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
 
-	"github.com/mqedge/mqedge/internal/textfile"
+	"github.com/mqedge/mqedge/internal/tokenfile"
 )
 
 const readTokenKey = "admin.read_token_file"
@@ -81,13 +80,12 @@ func holdsToken(file, token string) (bool, error) {
 	if file == "" {
 		return false, nil
 	}
-	want, err := textfile.Read(file)
+	want, err := tokenfile.Read(file)
 	if err != nil {
 		return false, err
 	}
-	want = bytes.TrimSpace(want)
-	if len(want) == 0 {
+	if want == "" {
 		return false, fmt.Errorf("%s is empty: write a long random token into it", file)
 	}
-	return subtle.ConstantTimeCompare([]byte(token), want) == 1, nil
+	return subtle.ConstantTimeCompare([]byte(token), []byte(want)) == 1, nil
 }

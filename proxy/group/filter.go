@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -72,17 +73,29 @@ func Parse(q url.Values) (f Filter, err error) {
 // ParseStrictly is like Parse, but refuses parameters that are empty or repeated, and unknown parameters unless they are in allowed. Use it
 // where ignoring a parameter would select too many clients.
 func ParseStrictly(q url.Values, allowed ...string) (Filter, error) {
-	known := slices.AppendSeq(append([]string{"address"}, allowed...), maps.Keys(new(Filter).stringFields()))
-	slices.Sort(known)
+	if err := CheckParameters(q, append(Parameters(), allowed...)); err != nil {
+		return Filter{}, err
+	}
+	return Parse(q)
+}
+
+// Parameters returns the names of the query parameters that [Parse] reads, in any order.
+func Parameters() []string {
+	return slices.AppendSeq([]string{"address"}, maps.Keys(new(Filter).stringFields()))
+}
+
+// CheckParameters returns an error for a parameter that is empty, repeated, or not in known.
+func CheckParameters(q url.Values, known []string) error {
 	for _, name := range slices.Sorted(maps.Keys(q)) {
 		switch {
 		case !slices.Contains(known, name):
-			return Filter{}, fmt.Errorf("there is no parameter %.40q: there are %s", name, strings.Join(known, ", "))
+			list := strings.Join(slices.Sorted(slices.Values(known)), ", ")
+			return fmt.Errorf("there is no parameter %.40q: there are %s", name, cmp.Or(list, "none"))
 		case len(q[name]) != 1 || q.Get(name) == "":
-			return Filter{}, fmt.Errorf("the parameter %s is empty or repeated: give it one value", name)
+			return fmt.Errorf("the parameter %s is empty or repeated: give it one value", name)
 		}
 	}
-	return Parse(q)
+	return nil
 }
 
 // Values returns the values that a parameter can have, or nil if it takes any text.

@@ -6,6 +6,7 @@
 package admintest
 
 import (
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -24,6 +25,9 @@ import (
 type Scene struct {
 	ProtectReads  bool   // Set it before the scene is served.
 	ReadTokenFile string // Set it before the scene is served.
+
+	// IsOwner replaces the kernel, so that a test can be another user. If it is nil, every caller is an owner, also on macOS.
+	IsOwner func(net.Conn) (bool, error)
 
 	Now        admin.Status      // The current status.
 	List       journal.EventList // The events.

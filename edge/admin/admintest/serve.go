@@ -18,6 +18,9 @@ const (
 	Anywhere = "0.0.0.0:0"
 )
 
+// AnotherUser is a [Scene].IsOwner for a caller who is neither root nor mqedge's user.
+func AnotherUser(net.Conn) (bool, error) { return false, nil }
+
 const host = "edge-1"
 
 // Serve runs a real admin server for the scene until the test ends, and returns its address on loopback.
@@ -38,10 +41,14 @@ func (s *Scene) Run(t *testing.T, l net.Listener, started time.Time) (stop func(
 }
 
 func (s *Scene) start(t *testing.T, l net.Listener, started time.Time, tokenFile string) (stop func()) {
+	isOwner := s.IsOwner
+	if isOwner == nil {
+		isOwner = func(net.Conn) (bool, error) { return true, nil }
+	}
 	server := admin.New(admin.Options{
 		Source: s.Source(), Control: control{Scene: s}, Gatherer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 		Version: admin.Version{Version: "1.2.3", Started: started}, Host: host, TokenFile: tokenFile, ProtectReads: s.ProtectReads,
-		ReadTokenFile: s.ReadTokenFile,
+		ReadTokenFile: s.ReadTokenFile, IsOwner: isOwner,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)

@@ -20,7 +20,7 @@ import { Upstreams } from "./upstreams.js";
 const every = 2000, late = 3 * every; // milliseconds
 
 const history = new History(), rates = new Rates(), events = new Events();
-const may = { changes: "", allowed: false, read_token: false, reason: "" };
+const may = { changes: "", allowed: false, read_token: false, reason: "", restricted: "" };
 const page = { history, rates, now: 0, drains: {}, polled: false, allowed: () => may.allowed, changed: () => poll() };
 const listeners = new Listeners(history), upstreams = new Upstreams(page), certificates = new Certificates(), members = new Members();
 const clients = new Clients(page), refused = new RefusedClients(), limits = new Limits(), routes = new Routes(), reconnects = new Reconnects();
@@ -47,15 +47,12 @@ async function poll() {
       events.clear();
       started = s.version.started;
     }
-    const [h, e, blocked, reconnecting] = await Promise.all([
-      get(`api/v1/history?since=${history.last}`), get(`api/v1/events?since=${events.last}`), get("api/v1/blocked"), reconnects.fetch(), refused.refresh(),
-      plots.fetch(),
-    ]);
+    const [h, details] = await Promise.all([get(`api/v1/history?since=${history.last}`), a.restricted ? null : fetchDetails(), plots.fetch()]);
     lastAnswer = Date.now();
     failure = null;
     locked = false;
-    Object.assign(may, { read_token: false }, a);
-    shown = [s, h, e, blocked, reconnecting];
+    Object.assign(may, { read_token: false, restricted: "" }, a);
+    shown = [s, h, details];
   } catch (err) {
     if (err.status === 401) lock();
     failure ||= { why: "" };
@@ -76,6 +73,19 @@ async function poll() {
   } else if (!document.hidden) timer = setTimeout(poll, every);
 }
 
+// fetchDetails requests what needs sudo or a token. It returns null if the token has changed since the access was checked.
+async function fetchDetails() {
+  try {
+    const [newEvents, blocked, reconnecting] = await Promise.all([
+      get(`api/v1/events?since=${events.last}`), get("api/v1/blocked"), reconnects.fetch(), refused.refresh(),
+    ]);
+    return { newEvents, blocked, reconnecting };
+  } catch (err) {
+    if (err.status === 401) return null;
+    throw err;
+  }
+}
+
 // lock hides the data, and asks for the token once.
 function lock() {
   $("main").hidden = true;
@@ -86,7 +96,7 @@ function lock() {
   locked = true;
 }
 
-function show(s, h, e, blocked, reconnecting) {
+function show(s, h, details) {
   const now = Date.parse(s.time);
   $("main").hidden = false; // Until now its empty tables would have claimed that nothing is configured.
   history.add(h);
@@ -99,10 +109,7 @@ function show(s, h, e, blocked, reconnecting) {
   className($("ready"), `state ${level}`);
   listeners.update(s.listeners);
   routes.update(s.listeners);
-  reconnects.update(reconnecting);
   upstreams.update(s.upstreams);
-  clients.update(s, blocked);
-  $("refused").hidden = !s.listeners.length;
   limits.update(s);
   certificates.update(s.certificates, now);
   members.update(s.members);
@@ -111,9 +118,27 @@ function show(s, h, e, blocked, reconnecting) {
   showSuccessor(s);
   attention.update(s.attention, now);
   document.title = (s.attention.length ? `(${s.attention.length}) ` : "") + (s.host ? `${s.host} · mqedge` : "mqedge");
-  const news = events.add(e);
-  if (news.length) text($("live"), news.slice(-3).map(spoken).join(". ") + (news.length > 3 ? `. And ${plural(news.length - 3, "more event")}` : ""));
+  $("restricted").hidden = Boolean(details);
+  $("events").hidden = $("to-config").hidden = !details;
+  if (details) showDetails(s, details);
+  else explainRestriction();
   page.polled = false; // redrawing between two answers changes no rates
+}
+
+function showDetails(s, { newEvents, blocked, reconnecting }) {
+  reconnects.update(reconnecting);
+  clients.update(s, blocked);
+  $("refused").hidden = !s.listeners.length;
+  const news = events.add(newEvents);
+  if (news.length) text($("live"), news.slice(-3).map(spoken).join(". ") + (news.length > 3 ? `. And ${plural(news.length - 3, "more event")}` : ""));
+}
+
+// explainRestriction replaces the sections that name clients.
+function explainRestriction() {
+  for (const id of ["clients", "to-clients", "reconnects", "refused"]) $(id).hidden = true;
+  $("with-token").hidden = may.changes !== "token";
+  $("without-token").hidden = may.changes === "token";
+  text($("why-restricted"), may.restricted.charAt(0).toUpperCase() + may.restricted.slice(1) + ".");
 }
 
 // showPresence shows how old the data is, and what is allowed.
@@ -139,9 +164,10 @@ function showPresence() {
 const hasValidToken = () => Boolean(token.get()) && (may.allowed || may.read_token);
 
 function showAccess() {
-  const words = { open: "", token: may.allowed || locked ? "" : "read-only", refused: "read-only" };
+  const words = { open: "", token: may.allowed || locked ? "" : "read-only" };
   let note = words[may.changes] || "";
-  if (may.changes === "refused") note = "read-only: admin.token_file is not set";
+  if (may.changes === "refused") note = "status only: the rest needs sudo or a token";
+  if (may.changes === "token" && may.restricted && !locked) note = "status only: the rest needs the token";
   if (may.read_token) note = "read-only: changes need the token in admin.token_file";
   text($("access"), note);
   $("access").title = may.allowed ? "" : may.reason;
