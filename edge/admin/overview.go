@@ -75,17 +75,6 @@ func (o overview) Upstreams() []Upstream {
 	})
 }
 
-func (o overview) Drains() Drains {
-	d := o.Source.Drains()
-	d.Drained = editCopies(d.Drained, func(e *DrainedEndpoint) { e.Reason = hideCallMessage(e.Reason) })
-	return d
-}
-
-func (o overview) Ready() (bool, string) {
-	ready, reason := o.Source.Ready()
-	return ready, hideCallMessage(reason)
-}
-
 func (o overview) FailedReload() *FailedReload {
 	failed := o.Source.FailedReload()
 	if failed == nil {

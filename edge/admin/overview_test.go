@@ -24,11 +24,9 @@ type revealing struct {
 
 func (r *revealing) Listeners() []Listener          { return r.s.Listeners }
 func (r *revealing) Upstreams() []Upstream          { return r.s.Upstreams }
-func (r *revealing) Drains() Drains                 { return r.s.Drains }
 func (r *revealing) Problems() []Problem            { return r.s.Attention }
 func (r *revealing) FailedReload() *FailedReload    { return r.s.FailedReload }
 func (r *revealing) LatestUpgrade() *upgrade.Report { return r.s.Upgrade }
-func (r *revealing) Ready() (bool, string)          { return true, "" }
 
 func newRevealing() acts {
 	const call, route = "refused: Internal, no row for alice (3 of 3 within 10s)", "username alice; share"
@@ -38,7 +36,7 @@ func newRevealing() acts {
 	e := Endpoint{Provider: &exhook.ProviderStatus{LastError: "OnClientAuthenticate: Unknown, alice"}}
 	e.Reason, e.Cause = call, call
 	s := Status{
-		Listeners: []Listener{l}, Upstreams: []Upstream{{Endpoints: []Endpoint{e}}}, Drains: Drains{Drained: []DrainedEndpoint{{Reason: call}}},
+		Listeners: []Listener{l}, Upstreams: []Upstream{{Endpoints: []Endpoint{e}}},
 		FailedReload: &FailedReload{Problems: []string{"alice"}}, Upgrade: &upgrade.Report{Error: "alice"},
 		Attention: []Problem{problem.New(problem.EndpointDown, "endpoint a", "a is down: "+call).WithCause("a", call)},
 	}

@@ -279,7 +279,7 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	if s.o.TryEndpoints != nil {
 		s.o.TryEndpoints(r.Context())
 	}
-	switch ok, why := (overview{s.o.Source}).Ready(); {
+	switch ok, why := s.o.Source.Ready(); {
 	case !ok:
 		writeText(w, http.StatusServiceUnavailable, why+"\n")
 	case why != "":
