@@ -33,7 +33,7 @@ func TestAnotherUserSeesOnlyTheStatus(t *testing.T) {
 		return nil
 	})
 	t.Parallel()
-	e := start(t, "admin: {bind: 127.0.0.1:0}\nupstreams: {emqx: {endpoints: "+endpoints(startBroker(t).Addr())+"}}\n"+
+	e := start(t, "admin: {bind: 127.0.0.1:0}\nupstreams: {emqx: {send_proxy: v2, endpoints: "+endpoints(startBroker(t).Addr())+"}}\n"+
 		"listeners: {mqtt: {bind: 127.0.0.1:0, upstream: emqx, routes: [{client_id: [meter-1], upstream: emqx}]}}\n")
 	device := mustConnect(t, e.addr("mqtt"), nil, "meter-1")
 	e.call("POST", "/api/v1/blocked?client_id=meter-2&for=1h")
