@@ -33,8 +33,8 @@ func TestCheckOfProtectedReads(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		for name, content := range map[string]string{
-			"token": "s3cret", "read": "look", "copy": "\uFEFFs3cret\r\n", "empty": "", "blank": "\n",
-			"control": "a\x7fb", "lines": "a\nb\n", "unmarked": windowsText("ab")[2:], "truncated": windowsText("ab") + "\n", "latin": "gr\xfcn\n",
+			"token": "s3cret", "read": "look", "copy": "\uFEFFs3cret\r\n", "empty": "", "blank": "\n", "control": "a\x7fb",
+			"lines": "a\nb\n", "unmarked": windowsText("ab")[2:], "truncated": windowsText("ab") + "\n", "latin": "gr\xfcn\n",
 			"mqedge.yaml": "admin: {" + section + "}\n" + rest,
 		} {
 			if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {

@@ -43,7 +43,9 @@ func TestAnotherUserSeesOnlyTheStatus(t *testing.T) {
 			t.Errorf("%s: succeeded = %v, want success without a client id:\n%s", line, succeeded, out)
 		}
 	}
-	for _, line := range []string{"connections", "refused", "reconnects", "events", "kick --list", "kick meter-1", "reload", "upgrade", "stop"} {
+	for _, line := range []string{
+		"connections", "refused", "reconnects", "events", "kick --list", "kick meter-1", "reload", "upgrade", "stop",
+	} {
 		if out, succeeded := e.runAsNobody(line); succeeded || !strings.Contains(out, "use sudo") {
 			t.Errorf("%s: succeeded = %v, want a refusal that names sudo:\n%s", line, succeeded, out)
 		}

@@ -85,7 +85,8 @@ func TestTheSignalIsNamedWhenTheEdgeRefusesAllChanges(t *testing.T) {
 		root := newRoot()
 		root.SetErr(io.Discard)
 		root.SetArgs([]string{command, "--admin", addr})
-		if err := root.Execute(); err == nil || !strings.HasPrefix(err.Error(), "changes need a token") || !strings.HasSuffix(err.Error(), want) {
+		err := root.Execute()
+		if err == nil || !strings.HasPrefix(err.Error(), "changes need a token") || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: %v", command, err)
 		}
 	}

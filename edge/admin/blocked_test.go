@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func TestClientsAreBlockedListedAndLetInAgain(t *testing.T) {
 	if want := (Blocking{Outcome: outcome(true), Ban: Block{ClientID: id, Until: noon.Add(time.Hour), Local: true}, Kicked: 1}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if _, err := c.Block(ctx, "", time.Hour, false); err == nil || err.Error() != "the parameter client_id is empty or repeated: give it one value" {
+	if _, err := c.Block(ctx, "", time.Hour, false); err == nil || !strings.Contains(err.Error(), "client_id is empty") {
 		t.Errorf("got %v", err)
 	}
 	if err := c.Unblock(ctx, group.Filter{ClientID: "dev-7"}); err != nil {

@@ -59,7 +59,8 @@ func isFromOwner(r *http.Request) (bool, error) {
 // isForwarded reports whether a reverse proxy says that it has passed the request on. The connection then belongs to the proxy, which may
 // run as root or be a listener of this mqedge, and says nothing about the caller.
 func isForwarded(r *http.Request) bool {
-	return slices.ContainsFunc([]string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"}, func(name string) bool { return r.Header[name] != nil })
+	headers := []string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"}
+	return slices.ContainsFunc(headers, func(name string) bool { return r.Header[name] != nil })
 }
 
 func isOutOfFiles(err error) bool {

@@ -219,7 +219,8 @@ func takesToken(t *testing.T, b *browser) {
 }
 
 // visibleSections lists which of the sections that depend on the caller are shown.
-const visibleSections = `["clients", "refused", "events", "restricted"].filter((id) => document.getElementById(id).checkVisibility()).join()`
+const visibleSections = `["clients", "refused", "events", "restricted"]
+	.filter((id) => document.getElementById(id).checkVisibility()).join()`
 
 func showsOnlyTheStatus(t *testing.T, b *browser) {
 	s := admintest.Busy()

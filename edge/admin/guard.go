@@ -34,7 +34,9 @@ type guard struct {
 
 func newGuard(loopback bool, o Options) *guard {
 	t := tokens{adminFile: o.TokenFile, readFile: o.ReadTokenFile, log: o.Logger}
-	return &guard{loopback: loopback, bindHost: o.BindHost, tokens: t, protectReads: o.ProtectReads, origins: http.NewCrossOriginProtection()}
+	return &guard{
+		loopback: loopback, bindHost: o.BindHost, tokens: t, protectReads: o.ProtectReads, origins: http.NewCrossOriginProtection(),
+	}
 }
 
 // authorize returns why a request lacks a permission, or nil. An error means that this could not be checked.

@@ -15,8 +15,8 @@ import (
 // hidden replaces a text that the caller may not see.
 const hidden = "details need sudo or the token"
 
-// overview is a [Source] for callers who may not learn about clients. Its parts of the status omit the texts that can quote a client, a hook
-// server's response about a client, or a file. It changes only copies, because snapshots are shared.
+// overview is a [Source] for callers who may not learn about clients. Its parts of the status omit the texts that can quote a client, a
+// hook server's response about a client, or a file. It changes only copies, because snapshots are shared.
 //
 // The methods that list clients are unchanged, so it is only for routes with needsOverview.
 type overview struct{ Source }
@@ -125,8 +125,9 @@ func summaryOf(p *Problem) string {
 
 // callMessage matches the status of a failed gRPC call as package exhook writes it, and the rest of the text. The message after the code
 // comes from a hook server, as in "OnClientAuthenticate: Internal, no row for alice".
-var callMessage = regexp.MustCompile(`(?s)(: (?:Canceled|Unknown|InvalidArgument|DeadlineExceeded|NotFound|AlreadyExists|PermissionDenied|` +
-	`ResourceExhausted|FailedPrecondition|Aborted|OutOfRange|Unimplemented|Internal|Unavailable|DataLoss|Unauthenticated|Code\(\d+\))), .*`)
+var callMessage = regexp.MustCompile(`(?s)(: (?:Canceled|Unknown|InvalidArgument|DeadlineExceeded|NotFound|AlreadyExists|` +
+	`PermissionDenied|ResourceExhausted|FailedPrecondition|Aborted|OutOfRange|Unimplemented|Internal|Unavailable|DataLoss|` +
+	`Unauthenticated|Code\(\d+\))), .*`)
 
 // hideCallMessage works on texts, because a failed call becomes the reason of its endpoint, which other texts then quote.
 func hideCallMessage(text string) string { return callMessage.ReplaceAllString(text, "$1; "+hidden) }

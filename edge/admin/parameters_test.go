@@ -21,10 +21,11 @@ func serveCountingChanges(t *testing.T) (s *Server, addr string, changes *atomic
 
 func TestNoChangeIgnoresAParameter(t *testing.T) {
 	s, addr, changes := serveCountingChanges(t)
+	queries := []string{"dry_run=true", "dry_run", "Keep=true", "local=", "local=true&local=false", "over=1s;keep=true", "%zz"}
 	for pattern, operations := range s.routes(nil) {
 		delete(operations, http.MethodGet)
 		for method := range operations {
-			for _, query := range []string{"dry_run=true", "dry_run", "Keep=true", "local=", "local=true&local=false", "over=1s;keep=true", "%zz"} {
+			for _, query := range queries {
 				if got := ask(t, method, addr, pathFor(pattern)+"?"+query); got.status != http.StatusBadRequest || changes.Load() > 0 {
 					t.Fatalf("%s %s?%s: status %d after %d changes, want 400 and none", method, pattern, query, got.status, changes.Load())
 				}

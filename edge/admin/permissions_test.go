@@ -68,6 +68,7 @@ func classOf(method, pattern string) string {
 
 func TestEveryRouteWithEveryCaller(t *testing.T) {
 	admin, read := writeToken(t, "s3cret"), writeToken(t, "look")
+	withReadToken := Options{IsOwner: anotherUser, TokenFile: admin, ReadTokenFile: read}
 	const everything = "probe overview details profile change"
 	for name, test := range map[string]struct {
 		o              Options
@@ -81,7 +82,7 @@ func TestEveryRouteWithEveryCaller(t *testing.T) {
 		"an owner with an old token":  {Options{IsOwner: owner, TokenFile: admin}, "old", "probe overview details profile"},
 		"a user without the token":    {Options{IsOwner: anotherUser, TokenFile: admin}, "", "probe overview"},
 		"a user with a wrong token":   {Options{IsOwner: anotherUser, TokenFile: admin}, "look", "probe overview"},
-		"a user with the read token":  {Options{IsOwner: anotherUser, TokenFile: admin, ReadTokenFile: read}, "look", "probe overview details"},
+		"a user with the read token":  {withReadToken, "look", "probe overview details"},
 		"a user with the token":       {Options{IsOwner: anotherUser, TokenFile: admin}, "s3cret", everything},
 		"an unknown user's token":     {Options{IsOwner: unknownUser, TokenFile: admin}, "s3cret", everything},
 		"an owner with protect_reads": {Options{IsOwner: owner, TokenFile: admin, ProtectReads: true}, "", "probe"},
