@@ -33,9 +33,10 @@ func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) {
 	writeResult(w, Rebalance{Upstream: upstream, Over: over.Seconds(), On: outcome.On, Override: outcome.Override}, err)
 }
 
-// Rebalance spreads the connected clients of an upstream evenly over its endpoints. It takes a drain's options, except how.Keep.
+// Rebalance spreads the connected clients of an upstream evenly over its endpoints. Of a drain's options, it uses Over, Force and Local.
 func (c *Client) Rebalance(ctx context.Context, upstream string, how Drain) (Rebalance, error) {
-	return request[Rebalance](ctx, c, http.MethodPost, "/api/v1/upstreams/"+url.PathEscape(upstream)+"/rebalance"+drainQuery(how))
+	query := drainQuery(Drain{Over: how.Over, Force: how.Force, Local: how.Local})
+	return request[Rebalance](ctx, c, http.MethodPost, "/api/v1/upstreams/"+url.PathEscape(upstream)+"/rebalance"+query)
 }
 
 // Staying returns those of the named upstreams that have several endpoints, but no automatic rebalancing. When an endpoint returns to
