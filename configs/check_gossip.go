@@ -18,6 +18,12 @@ import (
 const (
 	keysRemedy = "write at most 8 keys from mqedge keygen, one per line"
 	maxTags    = 16
+
+	// missingKeyRemedy is also the refusal of an upgrade from commit 021041bf, which allows gossip without a key on loopback. The old
+	// process only passes this text on, so the text itself must warn of the restart.
+	missingKeyRemedy = "without a key, any user who reaches the gossip port can announce a broker and receive the devices' passwords: " +
+		"create a key with mqedge keygen FILE, and set key_file to that key on every member; reload the running members before you " +
+		"upgrade them; until key_file is set, the next restart will fail"
 )
 
 // removeEmpty removes sections that have no effect.
@@ -128,14 +134,11 @@ func (c *checker) checkGossip() {
 }
 
 func (c *checker) checkGossipKeyFile(g *Gossip) {
-	if c.failed("gossip.bind") || c.failed("gossip.key_file") {
+	if c.failed("gossip.key_file") {
 		return
 	}
 	if g.KeyFile == "" {
-		if bind, err := netip.ParseAddrPort(g.Bind); err == nil && !bind.Addr().IsLoopback() {
-			c.errorf("gossip.key_file", "is missing: %s is reachable from other hosts, so gossip must be encrypted: "+
-				"create a key file with mqedge keygen and copy it to every host", g.Bind)
-		}
+		c.reportMissing("gossip.key_file", missingKeyRemedy)
 		return
 	}
 	data, err := readRegular(g.KeyFile, maxValueFile)

@@ -32,7 +32,7 @@ func TestLongCheckAndRunRefuseAFileThatCannotStartOnAnyHost(t *testing.T) {
 		},
 		"advertise is 0.0.0.0":    {withKey("bind: 127.0.0.1:0, advertise: 0.0.0.0"), "gossip.advertise: 0.0.0.0 is not usable"},
 		"advertise is multicast":  {withKey("bind: 127.0.0.1:0, advertise: 224.0.0.1:7946"), "gossip.advertise: 224.0.0.1 is not usable"},
-		"advertise without a key": {withGossip("bind: 127.0.0.1:0, advertise: 10.0.0.1"), "gossip.key_file: required because"},
+		"loopback without a key":  {withGossip("bind: 127.0.0.1:0"), "gossip.key_file: is missing"},
 		"advertise is link-local": {withKey("bind: 127.0.0.1:0, advertise: 169.254.1.1"), "gossip.advertise: 169.254.1.1 is not usable"},
 		"announced address with a zone": {
 			withKey(`bind: 127.0.0.1:0, announce: [{service: mqtt, address: "[fe80::1%eth0]:1883"}]`), "gossip.announce[0]: address",

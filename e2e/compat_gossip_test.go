@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 )
@@ -32,7 +33,13 @@ func TestCompatBothVersionsFormOneCluster(t *testing.T) {
 		agent.signal(syscall.SIGTERM)
 		agent.exit()
 		for _, e := range edges {
-			e.awaitEndpoints("emqx")
+			e.awaitMetric("mqedge_gossip_members", 2)
+			if agentWithdraws := first != mqedge; agentWithdraws { // Only an agent of commit 021041bf does.
+				e.awaitEndpoints("emqx")
+				continue
+			}
+			e.awaitMetric(`mqedge_gossip_suspected{service="emqx"}`, 2)
+			e.awaitEndpoints("emqx", a.address(), b.address())
 		}
 	})
 }
@@ -93,4 +100,56 @@ func TestCompatAMemberLearnsAfterACrashThatItsFormerEndpointIsObsolete(t *testin
 		c.next-- // The next member gets the address of the crashed one.
 		member(second, next).awaitEndpoints("emqx", own, next)
 	})
+}
+
+// Commit 021041bf allows gossip without a key on loopback. These are the upgrade steps of CHANGELOG.md for such a site.
+func TestCompatGossipWithoutAKeyIsUpgradedOnlyAfterItHasGotOne(t *testing.T) {
+	t.Parallel()
+	previous := previousProgram(t)
+	for _, reloadedFirst := range []string{"edge", "agent"} {
+		t.Run(reloadedFirst+" first", func(t *testing.T) {
+			t.Parallel()
+			c, node := newCluster(t), startBroker(t)
+			launch := func(config string) *upgradable {
+				l := newUpgradable(t, strings.Replace(config, "key_file: keys, ", "", 1))
+				mustWrite(t, l.path("keys"), []byte(c.keys))
+				l.install(previous)
+				l.launch()
+				return l
+			}
+			edgeConfig := "drain: {over: 0s}\n" + c.edgeConfig("gossip: emqx, send_proxy: v2", "")
+			agentConfig := c.section(announced(node.Addr()))
+			e, agent := launch(edgeConfig), launch(agentConfig)
+			agent.awaitReady()
+			e.awaitReady()
+			clients := []*device{mustConnect(t, e.addr("mqtt"), nil, "before")}
+
+			e.install(mqedge)
+			for _, program := range []string{previous, mqedge} {
+				_, errs, code := runVersion(t, program, "upgrade", "--admin", e.admin)
+				said := strings.Join(strings.Fields(errs), " ")
+				if code != 1 || !strings.Contains(said, "mqedge keygen") || !strings.Contains(said, "the next restart will fail") {
+					t.Errorf("%s upgrade: exit code %d, want 1 with the remedy and the warning:\n%s", program, code, errs)
+				}
+			}
+			agent.install(mqedge)
+			agent.kill(syscall.SIGUSR2)
+			agent.awaitLog("upgrade failed", "mqedge keygen", "the next restart will fail")
+
+			reloads := []func(){func() { e.reload(edgeConfig) }, func() { agent.reload(agentConfig) }}
+			if reloadedFirst == "agent" {
+				slices.Reverse(reloads)
+			}
+			reloads[0]()
+			e.awaitMetric("mqedge_gossip_members", 1)
+			agent.awaitMetric("mqedge_gossip_members", 1)
+			clients = append(clients, mustConnect(t, e.addr("mqtt"), nil, "between"))
+			reloads[1]()
+			e.awaitMetric("mqedge_gossip_members", 2)
+			agent.upgradeTo(mqedge)
+			e.upgradeTo(mqedge)
+			e.awaitEndpoints("emqx", node.Addr())
+			wantUndisturbed(t, e.edge, clients)
+		})
+	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 // run runs another command of mqedge.
@@ -111,7 +112,7 @@ func fitHost(t testing.TB, changes map[string]string) (root string) {
 func doctorOf(t testing.TB, config string, args ...string) (out string, code int) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "mqedge.yaml")
-	mustWrite(t, file, []byte(config))
+	mustWrite(t, file, []byte(testkey.Add(config, testkey.File(t))))
 	out, errs, code := run(t, append([]string{"doctor", file}, args...)...)
 	if errs != "" {
 		t.Errorf("on standard error: %s", errs)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 // withSecrets takes the secret, working endpoints, and an address at which nothing listens, so that errors are reported too.
@@ -42,6 +43,7 @@ func TestNoOutputOfARunningEdgeHasASecret(t *testing.T) {
 	t.Parallel()
 	nodes, _ := startNodesForInit(t, broker.Options{})
 	dead := deadAddress(t)
+	withSecrets := testkey.Add(withSecrets, testkey.File(t))
 	e := start(t, fmt.Sprintf(withSecrets, "hush-1", endpoints(nodes...), dead))
 	e.awaitVerdicts("emqx", "passes", len(nodes))
 	e.configure(fmt.Sprintf(withSecrets, "hush-2", endpoints(nodes...), dead))

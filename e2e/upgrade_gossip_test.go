@@ -68,8 +68,9 @@ upstreams:
 		t.Error("the edge lost its endpoints")
 	}
 	members(agent, edge, agent)
-	agent.kill(syscall.SIGTERM) // leaves the cluster
-	edge.awaitEndpoints("emqx")
+	agent.kill(syscall.SIGTERM)
+	edge.awaitStopped("host-1")
+	edge.awaitEndpoints("emqx", a.Addr())
 }
 
 func TestLongSharedDrainsSurviveAnUpgrade(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testcert"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 	"github.com/mqedge/mqedge/internal/test/testlog"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testport"
@@ -59,11 +60,14 @@ func startEdge(t testing.TB, text string, o Options) *harness {
 	return h
 }
 
-// newHarness returns an edge that has not started. It loads text, unless the options have their own Load.
+// newHarness returns an edge that has not started. It loads text, with a gossip key, unless the options have their own Load.
 func newHarness(t testing.TB, text string, o Options) *harness {
 	h := &harness{t: t, text: text, ended: make(chan struct{})}
 	if o.Load == nil {
-		o.Load = func() (*configs.Config, configs.Problems) { return configs.Parse("test.yaml", []byte(h.text)) }
+		keyFile := testkey.File(t)
+		o.Load = func() (*configs.Config, configs.Problems) {
+			return configs.Parse("test.yaml", []byte(testkey.Add(h.text, keyFile)))
+		}
 	}
 	switch o.Loops {
 	case 0:

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	gossipLeaveTimeout = 6 * time.Second // A little more than the timeout of [gossip.Node.Leave].
+	gossipLeaveTimeout = 6 * time.Second // A little more than the timeout of [gossip.Node.Leave] and [gossip.Node.Stop].
 	joinTimeout        = 2 * time.Second
 	probeTimeout       = 2 * time.Second // For upstreams without health.active.
 )

@@ -61,7 +61,7 @@ func checkGossip(c *configs.Config, r configs.Reporter) {
 	if g == nil || r.Failed("gossip.allow") {
 		return
 	}
-	o := gossip.Options{Bind: g.Bind, Advertise: g.Advertise, KeyFile: g.KeyFile, Allow: g.Allow}
+	o := gossip.Options{Bind: g.Bind, Advertise: g.Advertise, Allow: g.Allow}
 	if mistake := o.CheckAddress(); mistake != nil && !r.Failed("gossip.bind", "gossip.advertise") {
 		r.Errorf(mistake.Key, "%s", mistake.Message)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 func TestHooksThatNoMessageCanBeForAreTold(t *testing.T) {
@@ -61,7 +62,7 @@ upstreams:
 func TestLoadRefusesMoreAnnouncementsThanGossipCarries(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "agent.yaml")
 	var text strings.Builder
-	text.WriteString("gossip:\n  bind: 127.0.0.1:7946\n  announce:\n")
+	text.WriteString("gossip:\n  key_file: " + testkey.File(t) + "\n  announce:\n")
 	for i := range gossip.MaxAnnouncements {
 		fmt.Fprintf(&text, "    - {service: emqx, address: \":%d\"}\n", 10000+i)
 	}
@@ -100,8 +101,7 @@ func TestLoadAcceptsGossipThatCanStartOnSomeHost(t *testing.T) {
 		"own address announced":       allowed + `announce: [{service: mqtt, address: ":1883"}]`,
 		"IPv6 advertised":             `key_file: gossip.keys, allow: ["fd01::/64"], advertise: "fd01::1"`,
 		"link-local range allowed":    `key_file: gossip.keys, allow: ["fe80::/64"], advertise: "fe80::1"`,
-		"loopback without a key":      "bind: 127.0.0.1:7946, advertise: 127.0.0.2, announce: [{service: mqtt, address: 127.0.0.1:1884}]",
-		"host name without a key":     "bind: 127.0.0.1:7946, advertise: localhost",
+		"loopback":                    "key_file: gossip.keys, bind: 127.0.0.1:7946, announce: [{service: mqtt, address: 127.0.0.1:1884}]",
 	} {
 		if problems := loadGossip(t, keys); len(problems) > 0 {
 			t.Errorf("%s: problems = %v, want none", name, problems)
@@ -114,9 +114,9 @@ func TestAnInvalidGossipValueCausesNoSecondError(t *testing.T) {
 		"gossip.allow[1]":  "key_file: gossip.keys, bind: 10.0.0.1:7946, allow: [10.1.0.0/24, 10.0.0.0/33]",
 		"gossip.advertise": "key_file: gossip.keys, bind: 10.0.0.1:7946, allow: [10.1.0.0/24], advertise: 10.1.0.256",
 		"gossip.bind":      `key_file: gossip.keys, bind: "fd01::1", allow: ["fd01::/64"]`,
-		"gossip.key_file":  "bind: 10.0.0.1:7946",
+		"gossip.key_file":  "bind: 127.0.0.1:7946",
 
-		"gossip.announce[0].address": "bind: 127.0.0.1:7946, announce: [{service: mqtt, address: emqx:1883}]",
+		"gossip.announce[0].address": "key_file: gossip.keys, announce: [{service: mqtt, address: emqx:1883}]",
 	} {
 		if problems := loadGossip(t, keys); len(problems) != 1 || problems[0].Path != want {
 			t.Errorf("%s: problems = %v, want only one for %s", keys, problems, want)

@@ -59,7 +59,7 @@ func (e *Edge) registerMetrics() {
 		balancer.NewCollector(current.pools), exhook.NewCollector(current.calls),
 		endpoints.NewCollector(current.checks), delivery.NewCollector(current.deliveryChecks),
 		gossip.NewCollector(current.gossipNode,
-			slices.Concat(maintenance.Kinds(), peers.Kinds(), hookgate.Kinds(), []string{gossip.KindForgotten})...),
+			slices.Concat(maintenance.Kinds(), peers.Kinds(), hookgate.Kinds(), []string{gossip.KindForgotten, gossip.KindStopped})...),
 		announce.NewCollector(current.announcer), e.peers, e.maintenance,
 	)
 }

@@ -166,16 +166,21 @@ func (s *shutdown) drainClients(ctx context.Context) {
 	}
 }
 
-// leaveGossip leaves the cluster and frees the address.
+// leaveGossip leaves the cluster and frees the address. After a stop, the endpoints that this process announces stay in use, because their
+// servers do not stop with it. They are withdrawn only after an upgrade to a file without a gossip section.
 func (s *shutdown) leaveGossip() {
 	if s.g.gossip == nil {
 		return
 	}
-	// Leaving withdraws the endpoints that this process announces, but its own calls still need them. So the pools stop following gossip.
+	// This process's own calls still need the endpoints that it may withdraw. So the pools stop following gossip.
 	for name := range s.g.upstreams {
 		s.components.Stop("upstreams." + name + ".gossip")
 	}
-	if err := s.g.gossip.node.Leave(s.stop); err != nil {
+	leave := s.g.gossip.node.Stop
+	if s.upgrades.Replaced() {
+		leave = s.g.gossip.node.Leave
+	}
+	if err := leave(s.stop); err != nil {
 		s.log.Warn("cannot notify all gossip members that this process is leaving", "error", err)
 	}
 	stopGossip(s.components)

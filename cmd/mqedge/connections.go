@@ -31,7 +31,7 @@ version, so use --address to find their clients.
 
 If you give a client id and no other filter, the command also shows how the device's
 latest connections ended and when it was refused, even while it is offline. With
---all-edges, which needs encrypted gossip, this history covers the other edges too.
+--all-edges, which needs gossip, this history covers the other edges too.
 
 The table escapes unprintable bytes as in a shell's $'...' quoting. In JSON,
 client_id_base64 holds an id that is not valid UTF-8.

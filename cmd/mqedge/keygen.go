@@ -19,9 +19,10 @@ func newKeygen() *cobra.Command {
 		Use:        "keygen [FILE]",
 		Short:      "Write a new gossip key into a file that only you can read",
 		SuggestFor: []string{"genkey"},
-		Long: `Create a key that encrypts gossip, for use as gossip.key_file. The key is 32 random
-bytes in base64. keygen writes the key into a new FILE, which only its owner can read,
-and never overwrites an existing file. Without FILE, keygen prints the key.
+		Long: `Create a key that encrypts gossip, for use as gossip.key_file. Every member needs the
+same key, even on loopback. The key is 32 random bytes in base64. keygen writes the key
+into a new FILE, which only its owner can read, and never overwrites an existing file.
+Without FILE, keygen prints the key.
 
 Exit codes: 0 success, 1 the file exists or cannot be written.`,
 		Example: "  mqedge keygen /etc/mqedge/gossip.keys",

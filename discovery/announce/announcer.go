@@ -53,7 +53,7 @@ func (a *Announcer) Configure(c Config) {
 // Run checks the endpoints and follows the containers until ctx ends.
 func (a *Announcer) Run(ctx context.Context) {
 	running := make(map[any]func()) // functions that stop a task
-	overdue := time.After(maxStartup)
+	overdue, retry := time.After(maxStartup), time.Tick(startupRetry)
 	for ctx.Err() == nil {
 		wanted := a.tasks()
 		for key, stop := range running {
@@ -72,6 +72,10 @@ func (a *Announcer) Run(ctx context.Context) {
 		case <-a.tasksChanged:
 		case <-overdue:
 			a.startupOverdue()
+		case <-retry:
+			if isDone := a.retryStartup(); isDone {
+				retry = nil
+			}
 		}
 	}
 	for _, stop := range running {
@@ -140,13 +144,12 @@ func (a *Announcer) syncEntries() {
 
 // announce gives gossip all endpoints that no longer wait for their first successful check. a.mu is held.
 func (a *Announcer) announce() {
-	if a.startup.mustWait(a.entries, a.config.Docker != nil) {
+	if !a.finishStartup() {
 		return
 	}
-	a.startup.done = true
 	var all []gossip.Announcement
 	for _, e := range a.entries {
-		if e.health.announced {
+		if e.health.isPublished() {
 			all = append(all, e.announcement())
 		}
 	}

@@ -14,13 +14,17 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/docker"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // newNode returns one that does not run.
 func newNode(t *testing.T) *gossip.Node {
 	t.Helper()
-	node, err := gossip.New(gossip.Options{Bind: "127.0.0.1:0", Allow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("10.0.0.0/8")}})
+	node, err := gossip.New(gossip.Options{
+		Bind: "127.0.0.1:0", KeyFile: testkey.File(t),
+		Allow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("10.0.0.0/8")},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -122,7 +122,7 @@ func (a *Announcer) recordCheck(e *entry, err error) {
 			level, reason = slog.LevelWarn, e.checkError
 		}
 		log.Log(context.Background(), level, "endpoint is announced as "+e.announcement().Health.String(), "reason", reason)
-	case !e.health.announced && e.health.initialFailures == warnAfter:
+	case !e.health.isPublished() && e.health.initialFailures == warnAfter:
 		log.Warn("endpoint is not announced until its health check succeeds", "error", err)
 	}
 	if changed || !a.startup.done {

@@ -26,7 +26,7 @@ func (a *Announcer) Handover() Handover {
 	defer a.mu.Unlock()
 	h := Handover{Containers: a.containers}
 	for _, e := range a.entries {
-		if e.health.announced {
+		if e.health.isPublished() {
 			h.Endpoints = append(h.Endpoints, HandedEndpoint{Service: e.Service, Address: e.Addr, Health: e.health.current(), Run: e.runID})
 		}
 	}

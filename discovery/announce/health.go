@@ -17,6 +17,7 @@ const maxUnansweredTime = 5 * time.Minute
 type healthState struct {
 	announced       bool // Once set, it stays set: later failures only change the announced health.
 	initialFailures int  // Failed checks before the first announcement.
+	inherited       bool // The previous process of this host has announced the endpoint, so it may have clients.
 	check           balancer.CheckState
 	unansweredSince time.Time // When the endpoint began to close checks without a response. A success resets it.
 }
@@ -56,10 +57,14 @@ func (h healthState) after(err error, rise, fall int, now time.Time) healthState
 	return h
 }
 
+// isPublished reports whether gossip gets the endpoint. An inherited endpoint is down until its first successful check, because edges would
+// move its clients if it were missing.
+func (h healthState) isPublished() bool { return h.announced || h.inherited }
+
 // current returns the result of the checks so far.
 func (h healthState) current() gossip.Health {
 	switch {
-	case h.check.Failing():
+	case h.check.Failing(), h.inherited && !h.announced:
 		return gossip.Down
 	case h.check.Leaving():
 		return gossip.Draining

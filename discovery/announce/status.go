@@ -69,7 +69,7 @@ func (a *Announcer) Status() Status {
 		if e.refusal != "" {
 			refused[e.runID] = true
 		}
-		if e.health.announced {
+		if e.health.isPublished() {
 			announced[e.runID]++
 		}
 	}
@@ -95,9 +95,9 @@ func (e *entry) stateAndReason() (state, reason string) {
 		return "refused", e.refusal + "; " + e.note
 	case e.refusal != "":
 		return "refused", e.refusal
-	case !e.health.announced && e.checkError == "":
+	case !e.health.isPublished() && e.checkError == "":
 		return "waiting", "its first health check has not finished yet"
-	case !e.health.announced:
+	case !e.health.isPublished():
 		return "waiting", "its health check has not succeeded yet: " + e.checkError
 	case e.docker.impairment != "":
 		return e.announcement().Health.String(), e.docker.reason

@@ -16,7 +16,6 @@ const (
 	refusedKey       = "key"       // not encrypted with one of our keys
 	refusedLabel     = "label"     // The sender belongs to another cluster.
 	refusedProtocol  = "protocol"  // another product or version
-	refusedPlain     = "plain"     // a secret that was sent without encryption
 )
 
 // allowList holds the ranges in which members and endpoints may have their addresses. An empty list allows all.

@@ -20,7 +20,8 @@ const (
 // the same address. Node.mu guards the catalog.
 //
 // A member's Alive flag mirrors the memberlist library, which can lag. Its Left flag means that it is not expected back: it has announced
-// its exit (set.left), or another process has taken its address. So both flags can be true for a while.
+// its exit (set.left), or another process has taken its address. So both flags can be true for a while. A Stopped member has
+// not Left here, because it is expected back, and its set still counts.
 type catalog struct {
 	own          ownSet
 	ownAddr      netip.AddrPort
@@ -96,7 +97,7 @@ func (c *catalog) addMember(name string) *Member {
 	return c.members[name]
 }
 
-// memberGone records that a member died or left. memberlist reports both alike; only set.left tells them apart.
+// memberGone records that a member died, left or stopped. memberlist reports these alike; set.left and Stopped tell them apart.
 func (c *catalog) memberGone(name string, now time.Time) {
 	m := c.members[name]
 	if m == nil || !m.Alive {
@@ -140,7 +141,7 @@ func (c *catalog) isSuperseded(s *set) bool {
 	}
 	owner := c.ownerOf[m.Addr]
 	ownerSet := c.sets[owner]
-	return ownerSet != nil && owner != s.origin && (c.alive(owner) || ownerSet.left)
+	return ownerSet != nil && owner != s.origin && (c.alive(owner) || ownerSet.left || c.hasStopped(owner))
 }
 
 // age returns how long the set's origin has been dead, as far as this node knows.

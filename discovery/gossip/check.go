@@ -75,9 +75,6 @@ func (o Options) checkAdvertised(ip netip.Addr) *OptionError {
 		return &OptionError{key, fmt.Sprintf("gossip.allow (%s) does not include this host's own address %s; add it, or %s", allow, ip, remedy)}
 	case allow.memberRefusal(ip) != "":
 		return &OptionError{key, fmt.Sprintf("%s is not usable by other members; %s", ip, remedy)}
-	case o.KeyFile == "" && !ip.IsLoopback():
-		return &OptionError{"gossip.key_file", fmt.Sprintf("required because %s is %s; "+
-			"create a file with `mqedge keygen` and copy it to every host", key, ip)}
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/mqedge/mqedge/internal/test/testkey"
 	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
@@ -45,7 +46,7 @@ func TestFiveNodesLearnWhatEachAnnounces(t *testing.T) {
 }
 
 func TestWhoseAddressHasAnotherProcessHasLeftAndWhoDiesHasNot(t *testing.T) {
-	n, err := New(Options{Name: "self", Bind: "127.0.0.1:0"})
+	n, err := New(Options{KeyFile: testkey.File(t), Name: "self", Bind: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
 	}

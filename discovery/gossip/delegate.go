@@ -52,7 +52,7 @@ func (d delegate) LocalState(join bool) []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := n.catalog.stateToSend(join, now)
-	s.records = n.replica.wireRecords(now, n.Encrypted())
+	s.records = n.replica.wireRecords(now)
 	return encodeState(s)
 }
 
@@ -71,6 +71,7 @@ func (d delegate) MergeRemoteState(b []byte, _ bool) {
 		}
 		starting := now.Sub(n.started) < startupTime
 		n.replica.receive(s.records, starting, now)
+		n.membership.noteStops(now)
 		n.spreader.relaySets(news, starting)
 	})
 }

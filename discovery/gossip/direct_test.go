@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -49,7 +50,7 @@ func TestADirectMessageCanBeAnsweredFromReceive(t *testing.T) {
 
 func TestWaitingDirectMessagesAreBounded(t *testing.T) {
 	for size, fit := range map[int]int{1: maxInbox, MaxPayload: maxInboxBytes / MaxPayload} {
-		n, err := New(Options{Bind: "127.0.0.1:0", Receive: func(string, []byte) {}})
+		n, err := New(Options{KeyFile: testkey.File(t), Bind: "127.0.0.1:0", Receive: func(string, []byte) {}})
 		must.Succeed(t, err)
 		for range fit + 2 {
 			delegate{n}.NotifyMsg(encodeDirect(direct{"a~1", make([]byte, size)}))

@@ -20,14 +20,14 @@
 // An endpoint of a service is identified by its address, and is in one of three states:
 //
 //   - It is present while at least one live member announces it.
-//   - It is suspected when all members that announced it are dead or unreachable. The endpoint may still work, for example if only the
-//     agent has crashed, so it stays in the pool.
-//   - It has left when all members that announced it have withdrawn it or have left the cluster. It is then no longer in the pool, but is
-//     still listed for a minute.
+//   - It is suspected when all members that announced it are dead, unreachable or stopped ([Node.Stop]). The endpoint may still work,
+//     for example if only the agent has crashed or is restarting, so it stays in the pool.
+//   - It has left when all members that announced it have withdrawn it or have left the cluster ([Node.Leave]). It is then no longer in
+//     the pool, but is still listed for a minute.
 //
 // A suspected endpoint is removed when the edge's own connections confirm that it fails ([Node.Failed]), or when [Options].SuspectLimit has
 // passed without a call of [Node.Works]. It is removed only while the service has another endpoint that is present, so losing contact with
-// the agents never empties a pool.
+// the agents never empties a pool. An endpoint that was down or draining when its member stopped counts as failed.
 //
 // If several members announce the same endpoint with different health, draining takes precedence over up, and up over down. The endpoint's
 // weight, tags and facts come from the live member that reports the winning health. If several members report that health, the member with

@@ -74,7 +74,7 @@ func selectGone(members []Member, selector string) (gone []Member, _ error) {
 		seenKeys[key] = true
 	}
 	if liveMatch != nil { // Matches that have left may be earlier processes of the live member. Forgetting only those would feign success.
-		gone = slices.DeleteFunc(gone, func(m Member) bool { return m.Left })
+		gone = slices.DeleteFunc(gone, func(m Member) bool { return m.Left && !m.Stopped })
 	}
 	switch {
 	case len(gone) > 0:
@@ -91,8 +91,7 @@ func (m Member) matches(selector string) bool {
 }
 
 func forgottenKey(name string, addr netip.AddrPort) string {
-	host, _, _ := cutName(name)
-	return addr.String() + " " + host
+	return addr.String() + " " + hostOf(name)
 }
 
 // covers reports whether a record declares a member forgotten.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
@@ -158,7 +159,7 @@ func TestAPoolFollowsWhatIsAnnounced(t *testing.T) {
 }
 
 func TestAnnouncementsThatCannotBeUsedAreNamed(t *testing.T) {
-	n, err := New(Options{Bind: "127.0.0.1:0", Allow: prefixes("10.0.0.0/8", "127.0.0.0/8")})
+	n, err := New(Options{KeyFile: testkey.File(t), Bind: "127.0.0.1:0", Allow: prefixes("10.0.0.0/8", "127.0.0.0/8")})
 	must.Succeed(t, err)
 	for want, a := range map[string]Announcement{
 		`gossip.announce[1]: service ""`:                                {Addr: ":1"},

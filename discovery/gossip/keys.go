@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,6 +17,9 @@ import (
 const keysRemedy = "write one key per line, generate each with `mqedge keygen`, and use the same keys on every host"
 
 func loadKeys(file string) ([][]byte, error) {
+	if file == "" {
+		return nil, errors.New("gossip.key_file: is missing; " + keysRemedy)
+	}
 	data, err := textfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("gossip.key_file %s: %w; create the file with: mqedge keygen > %s", file, fileerror.Cause(err), shellword.Path(file))

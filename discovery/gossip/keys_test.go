@@ -51,15 +51,6 @@ func TestANodeThatCannotJoinHasAProblemUntilItHasJoined(t *testing.T) {
 	})
 }
 
-func TestPlainAndEncryptedNodesDoNotMix(t *testing.T) {
-	edge := start(t, Options{Name: "edge", KeyFile: keyFile(t, key('a'))})
-	plain := start(t, Options{Name: "plain", Join: join(edge), rejoin: 20 * time.Millisecond})
-	refused(t, edge, refusedKey, 1)
-	if edge.Stats().Members != 1 || plain.Stats().Members != 1 {
-		t.Error("they are members of one cluster")
-	}
-}
-
 func TestANodeOfAnotherLabelIsRefusedAndCounted(t *testing.T) {
 	edge := start(t, Options{Name: "edge", Label: "blue"})
 	start(t, Options{Name: "other", Label: "green", Join: join(edge), rejoin: 20 * time.Millisecond})
@@ -74,6 +65,7 @@ func TestAnotherProductIsRefusedAndCounted(t *testing.T) {
 	c := memberlist.DefaultLANConfig()
 	fast(c)
 	c.BindAddr, c.BindPort, c.Name, c.LogOutput = "127.0.0.1", 0, "serf", &testlog.Buffer{}
+	c.Keyring = edge.ring
 	other, err := memberlist.Create(c)
 	if err != nil {
 		t.Fatal(err)
@@ -228,10 +220,9 @@ func TestOptionsThatCannotWorkAreNamedWithTheRemedy(t *testing.T) {
 		o    Options
 		want []string
 	}{
-		"no key beyond loopback": {Options{Bind: "0.0.0.0:0"}, []string{"gossip.key_file: required because gossip.bind 0.0.0.0:0", "mqedge keygen"}},
-		"no key, advertised":     {Options{Bind: "127.0.0.1:0", Advertise: "10.0.0.1"}, []string{"gossip.key_file: required because gossip.advertise is 10.0.0.1"}},
+		"no key":                 {Options{Bind: "127.0.0.1:0"}, []string{"gossip.key_file: is missing", "mqedge keygen"}},
 		"missing key file":       {Options{Bind: "127.0.0.1:0", KeyFile: filepath.Join(t.TempDir(), "none")}, []string{"gossip.key_file", "no such file", "mqedge keygen >"}},
-		"taken port":             {Options{Bind: busy.Addr().String()}, []string{"gossip.bind " + busy.Addr().String() + ": the TCP or UDP port is in use", "ss -lntup"}},
+		"taken port":             {Options{Bind: busy.Addr().String(), KeyFile: keys}, []string{"gossip.bind " + busy.Addr().String() + ": the TCP or UDP port is in use", "ss -lntup"}},
 		"foreign address":        {Options{Bind: "203.0.113.1:0", KeyFile: keys}, []string{"gossip.bind 203.0.113.1:0: this host does not have the address", "0.0.0.0"}},
 		"bind without port":      {Options{Bind: "0.0.0.0"}, []string{`gossip.bind "0.0.0.0": expected IP:port`}},
 		"advertise nothing":      {Options{Bind: "127.0.0.1:0", Advertise: "0.0.0.0", KeyFile: keys}, []string{"gossip.advertise: 0.0.0.0 is not usable by other members"}},

@@ -28,7 +28,6 @@ var rejections = []struct{ part, reason string }{
 	{"ecrypt packet failed", refusedKey},
 	{"could decrypt the message", refusedKey},
 	{"remote state is not encrypted", refusedKey},
-	{"remote state is encrypted", refusedKey},
 	{"annot decrypt", refusedKey},
 	{"protocol version", refusedProtocol},
 	{"msg type (", refusedMalformed},

@@ -18,6 +18,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 	"github.com/mqedge/mqedge/internal/test/testlog"
 	"github.com/mqedge/mqedge/internal/test/testselect"
 	"github.com/mqedge/mqedge/internal/test/testwait"
@@ -87,10 +88,20 @@ func (r *running) leave() {
 	r.kill()
 }
 
+// stop ends a node as SIGTERM ends an agent.
+func (r *running) stop() {
+	r.t.Helper()
+	must.Succeed(r.t, r.Stop(r.t.Context()))
+	r.kill()
+}
+
 func start(t testing.TB, o Options) *running {
 	t.Helper()
 	if o.Bind == "" {
 		o.Bind = "127.0.0.1:0"
+	}
+	if o.KeyFile == "" {
+		o.KeyFile = testkey.File(t)
 	}
 	if o.tune == nil {
 		o.tune = fast

@@ -21,6 +21,12 @@ type Member struct {
 	// Forgotten is true if the member is not alive, and an operator has said that it is gone for good. See [Node.Forget].
 	Forgotten bool `json:"forgotten,omitempty"`
 
+	// Stopped is true if the member was stopped without withdrawing its endpoints, and nothing has replaced it. Left is then true as well.
+	// See [Node.Stop].
+	Stopped bool `json:"stopped,omitempty"`
+	// EndpointsInUse is true if the member is Stopped, and this process still uses an endpoint that no running member announces in its place.
+	EndpointsInUse bool `json:"endpoints_in_use,omitempty"`
+
 	// Announces is true if the member announces at least one endpoint.
 	Announces bool `json:"-"`
 	// Unconfirmed is true if the member was alive according to the state file or the previous process, and this node has not heard of it
@@ -44,5 +50,9 @@ func (n *Node) Members() []Member {
 	now := time.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.membership.list(now)
+	members, inUse := n.membership.list(now), n.views.originsOfSuspects()
+	for i, m := range members {
+		members[i].EndpointsInUse = m.Stopped && inUse[m.Name]
+	}
+	return members
 }

@@ -57,12 +57,15 @@ func (ms *membership) noteLocal(name string, addr netip.AddrPort, now time.Time)
 
 // noteGone records that another member has died or left. Only an unexplained end leads to a warning.
 func (ms *membership) noteGone(name string, addr netip.AddrPort, now time.Time) {
+	ms.noteStops(now)
 	ms.catalog.memberGone(name, now)
 	switch m := ms.catalog.members[name]; {
 	case m != nil && ms.catalog.isAddressTaken(m):
 		ms.log.Info("gossip member was replaced by another process", "name", name, "address", addr)
 	case m != nil && m.Left:
 		ms.log.Info("gossip member left", "name", name, "address", addr)
+	case m != nil && m.Stopped:
+		ms.log.Info("gossip member stopped; its endpoints stay in use while they respond", "name", name, "address", addr)
 	default:
 		ms.unreachable.add(name, addr, now)
 	}
@@ -77,8 +80,8 @@ func (ms *membership) membersChanged(now time.Time) {
 	ms.schedule.noteChange(now, batchInterval)
 }
 
-// list returns copies of all members, this one first. Each is in one state: Alive, Left (which includes Replaced), Unconfirmed, or dead
-// (none of these). Any but a live one may also be Forgotten.
+// list returns copies of all members, this one first. Each is in one state: Alive, Left (which includes Replaced and Stopped),
+// Unconfirmed, or dead (none of these). Any but a live one may also be Forgotten.
 func (ms *membership) list(now time.Time) []Member {
 	c := ms.catalog
 	members := make([]Member, 0, len(c.members)+1)
@@ -104,6 +107,10 @@ func (ms *membership) list(now time.Time) []Member {
 		members[i].Host, _, _ = cutName(members[i].Name)
 	}
 	markMovedHosts(members) // A dead member also counts as replaced if its host is back at another address.
+	for i, m := range members {
+		members[i].Stopped = m.Stopped && !m.Alive && !m.Left
+		members[i].Left = m.Left || members[i].Stopped
+	}
 	return members
 }
 

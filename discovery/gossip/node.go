@@ -30,7 +30,7 @@ type Node struct {
 	bind    netip.AddrPort
 	log     *slog.Logger
 
-	ring       *memberlist.Keyring // It is nil if messages are not encrypted.
+	ring       *memberlist.Keyring
 	keysLoaded problem.Latest
 	restoring  sync.Once
 
@@ -59,7 +59,7 @@ type Node struct {
 	views      *views
 	snapshots  *snapshots
 	list       *memberlist.Memberlist
-	leaving    sync.WaitGroup // The calls of Leave that still use list. Run waits for them before it shuts list down.
+	leaving    sync.WaitGroup // The calls of depart that still use list. Run waits for them before it shuts list down.
 	maintained time.Time      // When maintain last ran.
 	ended      bool           // The loop of Run has ended.
 }
@@ -101,23 +101,19 @@ func New(o Options) (*Node, error) {
 	if n.name, err = uniqueName(o.Name, n.started); err != nil {
 		return nil, err
 	}
-	if o.KeyFile != "" {
-		keys, err := loadKeys(o.KeyFile)
-		if err != nil {
-			return nil, err
-		}
-		if n.ring, err = memberlist.NewKeyring(keys, keys[0]); err != nil {
-			return nil, fmt.Errorf("gossip.key_file %s: %w", o.KeyFile, err)
-		}
-	} else if !n.bind.Addr().IsLoopback() {
-		return nil, fmt.Errorf("gossip.key_file: required because gossip.bind %s can be reached from other hosts; create a file with `mqedge keygen` and copy it to every host", o.Bind)
+	keys, err := loadKeys(o.KeyFile)
+	if err != nil {
+		return nil, err
+	}
+	if n.ring, err = memberlist.NewKeyring(keys, keys[0]); err != nil {
+		return nil, fmt.Errorf("gossip.key_file %s: %w", o.KeyFile, err)
 	}
 	n.catalog = newCatalog(n.name, o.Allow, o.SuspectLimit, n.refusals)
 	n.catalog.isObserver = o.Observe
 	if o.Records == nil {
 		n.o.Records = records.New(n.name)
 	}
-	n.replica = newReplica(n.o, n.Encrypted(), n.refusals)
+	n.replica = newReplica(n.o, n.refusals)
 	n.forgotten = &forgottenMembers{store: n.o.Records, log: n.log}
 	n.membership = &membership{
 		catalog: n.catalog, contacts: n.contacts, forgotten: n.forgotten, schedule: n.schedule, log: n.log, onGone: n.o.MemberGone,
@@ -155,9 +151,6 @@ func uniqueName(host string, now time.Time) (string, error) {
 
 // Name returns the name of this process in the cluster. No other process ever has the same.
 func (n *Node) Name() string { return n.name }
-
-// Encrypted reports whether messages are encrypted.
-func (n *Node) Encrypted() bool { return n.ring != nil }
 
 // Listen opens the sockets if they are not open. Run does so too; a separate call finds out whether the port is taken before anything else
 // changes. Callers that do not call Run afterwards must call Close.
@@ -236,9 +229,6 @@ func (n *Node) Accepts(a Announcement) error { return n.o.CheckAnnouncement(a) }
 // Reload reads the key file again. Removed keys are not accepted any more. After an error nothing has changed.
 // docs/reference/discovery.md describes how to replace keys on many hosts.
 func (n *Node) Reload() error {
-	if n.ring == nil {
-		return nil
-	}
 	keys, err := loadKeys(n.o.KeyFile)
 	if err != nil {
 		return n.keysLoaded.Set(err)

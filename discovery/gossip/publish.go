@@ -31,6 +31,25 @@ func (p *publisher) publishIfDue(now time.Time) time.Time {
 	return time.Time{}
 }
 
+// flush publishes the pending announcements at once.
+func (p *publisher) flush(now time.Time) {
+	if p.pending != nil {
+		p.publish(now)
+	}
+}
+
+// repeatLatest broadcasts the latest change again, because an agent is often stopped right after a withdrawal. The channel is closed when
+// the broadcast has been sent often enough, and at once if nothing was ever published.
+func (p *publisher) repeatLatest() <-chan struct{} {
+	sent := make(chan struct{})
+	if own := &p.catalog.own; own.seq > 0 {
+		p.outbox.broadcastDelta(own.origin, own.encodeLatestDelta(), sent)
+	} else {
+		close(sent)
+	}
+	return sent
+}
+
 // publish replaces the set with the pending announcements. After the node has left they are discarded, because they would undo the leave.
 func (p *publisher) publish(now time.Time) {
 	announcements := make(map[endpointKey]announcement, len(p.pending))
@@ -57,12 +76,10 @@ func (p *publisher) publish(now time.Time) {
 
 // leave withdraws all announcements at once and for good. The channel is closed when the broadcast has been sent often enough.
 func (p *publisher) leave(now time.Time) <-chan struct{} {
-	sent := make(chan struct{})
 	own := &p.catalog.own
 	p.catalog.markDirty(&own.set)
 	const left = true
 	own.update(nil, left)
-	p.outbox.broadcastDelta(own.origin, own.encodeLatestDelta(), sent)
 	p.schedule.noteChange(now, immediately)
-	return sent
+	return p.repeatLatest()
 }

@@ -16,6 +16,11 @@ func (n *Node) Records() *records.Store { return n.o.Records }
 func (n *Node) relayRecords(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.broadcastChangedRecords(now)
+}
+
+// broadcastChangedRecords is relayRecords for a caller that holds n.mu.
+func (n *Node) broadcastChangedRecords(now time.Time) {
 	for _, r := range n.replica.takeChanges(now) {
 		n.outbox.broadcast(&recordBroadcast{r})
 	}
@@ -57,15 +62,15 @@ func ownerBefore(owner string) string {
 	return string(runes[:max(len(runes)-1, 0)])
 }
 
-// toWireRecords returns the wire form of a list of records. It skips local records, and skips secret records unless withSecrets is set.
+// toWireRecords returns the wire form of a list of records. It skips local records.
 //
 // If one message cannot hold everything, the shadows of the records that apply are omitted first, and then the ended records that would be
 // forgotten soonest.
-func toWireRecords(list []records.Record, now time.Time, withSecrets bool) []wireRecord {
+func toWireRecords(list []records.Record, now time.Time) []wireRecord {
 	var applying, ended []records.Record
 	for _, r := range list {
 		switch {
-		case r.Local, r.Secret && !withSecrets:
+		case r.Local:
 		case r.Applies(now):
 			applying = append(applying, r)
 		default:
@@ -127,8 +132,7 @@ func (b *recordBroadcast) Finished()                             {}
 // Message encodes the record anew for each transmission, because the message carries the remaining time to live. A broadcast waits in the
 // queue for as long as there is no other member, and that wait must not be added to the record's life.
 func (b *recordBroadcast) Message() []byte {
-	const withSecrets = true
-	wireRecords := toWireRecords([]records.Record{b.record}, time.Now(), withSecrets)
+	wireRecords := toWireRecords([]records.Record{b.record}, time.Now())
 	sizeWithShadow := len(b.record.Value) + 2*(len(b.record.Kind)+len(b.record.Key)+len(b.record.Owner)+recordOverhead)
 	if sizeWithShadow > packetSize {
 		wireRecords = wireRecords[:min(len(wireRecords), 1)] // The next exchange of states carries the shadow.

@@ -11,12 +11,13 @@ import (
 
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 // idle returns a node that does not run. Tests pass its messages manually.
 func idle(t *testing.T, name string) *Node {
 	t.Helper()
-	n, err := New(Options{Name: name, Bind: "127.0.0.1:0"})
+	n, err := New(Options{KeyFile: testkey.File(t), Name: name, Bind: "127.0.0.1:0"})
 	must.Succeed(t, err)
 	return n
 }
@@ -70,21 +71,6 @@ func TestEachVersionIsBroadcastOnce(t *testing.T) {
 			t.Errorf("%d broadcasts for a record that returned after its end, want 0", got)
 		}
 	})
-}
-
-func TestSecretsAreNeitherSentNorAcceptedWithoutEncryption(t *testing.T) {
-	a, b := idle(t, "a"), idle(t, "b")
-	secret := write(t, a, records.Record{Kind: "drain", Key: "x", Secret: true}, time.Hour)
-	a.relayRecords(time.Now())
-	sendState(a, b)
-	if a.outbox.broadcasts.NumQueued() > 0 || b.Stats().Refused[refusedPlain] > 0 {
-		t.Error("a secret was sent")
-	}
-	delegate{b}.NotifyMsg((&recordBroadcast{secret}).Message())
-	wantDrains(t, b)
-	if got := b.Stats().Refused[refusedPlain]; got != 1 {
-		t.Errorf("%d refusals, want 1", got)
-	}
 }
 
 func TestRefusedRecordsAreCounted(t *testing.T) {

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"sync"
@@ -15,10 +14,9 @@ const (
 	maintainInterval = time.Second     // between calls of maintain
 	saveInterval     = 5 * time.Second // how often the state file may be written
 	senders          = 4               // The number of goroutines that send queued messages.
-	leaveTimeout     = 5 * time.Second
 )
 
-// Run takes part in the cluster until ctx ends. Unless Leave was called before, others then consider this node dead. A node can only run
+// Run takes part in the cluster until ctx ends. Unless Leave or Stop was called before, others then consider this node dead. A node can only run
 // once. When Run returns, its sockets are closed and its goroutines have ended, except some of memberlist's own that sleep until their
 // timers fire, which takes seconds.
 func (n *Node) Run(ctx context.Context) error {
@@ -42,7 +40,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.list = list
 	n.schedule.noteChange(time.Now(), immediately)
 	n.mu.Unlock()
-	n.log.Info("gossip started", "name", n.name, "bind", n.bind, "advertise", n.catalog.ownAddr, "encrypted", n.Encrypted())
+	n.log.Info("gossip started", "name", n.name, "bind", n.bind, "advertise", n.catalog.ownAddr)
 
 	var wg sync.WaitGroup
 	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // Its end starts the last write of the state file.
@@ -75,6 +73,7 @@ func (n *Node) begin(now time.Time) {
 	n.membership.runningSince = now
 	n.replica.skipChanges(now)
 	n.snapshots.restoreSets(now)
+	n.membership.noteStops(now)
 }
 
 func (n *Node) config() *memberlist.Config {
@@ -127,57 +126,18 @@ func (n *Node) runDue(now time.Time) time.Duration {
 	return max(next.Sub(now), time.Millisecond)
 }
 
-// maintain does the periodic work. It removes what has expired, reports obsolete sets and refusals, and undoes a `mqedge forget` of this
-// process, which is evidently alive. n.mu is held.
+// maintain does the periodic work. It notes stops, removes what has expired, reports obsolete sets and refusals, and undoes a
+// `mqedge forget` of this process, which is evidently alive. n.mu is held.
 func (n *Node) maintain(now time.Time) {
 	n.maintained = now
 	n.forgotten.unforget(n.name, n.catalog.ownAddr, now)
+	n.membership.noteStops(now)
 	n.spreader.reportObsoleteSets(now)
+	n.catalog.releaseAdoptedEndpoints()
 	n.catalog.expire(now, func(s *set) bool { return n.views.needsSet(s, now) })
 	n.contacts.prune(n.catalog.members)
 	n.spreader.prune()
 	n.replica.expire(now)
 	n.refusals.summarize()
 	n.views.expire(now)
-}
-
-// Leave announces the end of this node, so that others stop using its endpoints at once. It returns when enough members have been notified,
-// or there are none; then Run may be ended. It fails with ErrNotRunning if the node does not run. It also fails if ctx ends or 5 s pass
-// first; some members may then not have been notified.
-func (n *Node) Leave(ctx context.Context) error {
-	if n.o.Observe {
-		return nil // An observer has never joined the cluster.
-	}
-	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
-	defer cancel()
-	n.mu.Lock()
-	list := n.list
-	if list == nil || n.ended {
-		n.mu.Unlock()
-		return ErrNotRunning
-	}
-	n.leaving.Add(1)
-	n.joiner.stopped.Store(true)
-	sent := n.publisher.leave(time.Now())
-	n.mu.Unlock()
-
-	gone := make(chan error, 1)
-	go func() {
-		defer n.leaving.Done()
-		gone <- list.Leave(leaveTimeout)
-	}()
-	if n.membership.aliveCount.Load() == 0 {
-		return <-gone
-	}
-	select {
-	case <-sent:
-	case <-ctx.Done():
-		return errors.New("gossip: left the cluster, but some members may not have been notified")
-	}
-	select {
-	case err := <-gone:
-		return err
-	case <-ctx.Done():
-		return errors.New("gossip: left the cluster, but some members may not have been notified")
-	}
 }

@@ -144,6 +144,20 @@ func (s *simulation) run(count, each int) {
 	}
 	time.Sleep(10 * time.Second)
 
+	stopped := s.nodes[2]
+	s.nodes = append(s.nodes[:2:2], s.nodes[3:]...)
+	go func() {
+		stopped.Stop(context.Background())
+		stopped.end()
+	}()
+	s.until("a stop", 3*time.Minute, func(n *running) bool {
+		if kept := len(n.catalog.sets[stopped.name].announcements); kept != each {
+			s.t.Errorf("%s has %d endpoints of the stopped member, want %d", n.name, kept, each)
+		}
+		return n.catalog.hasStopped(stopped.name)
+	})
+	time.Sleep(10 * time.Second)
+
 	dead := s.nodes[2]
 	s.nodes = append(s.nodes[:2:2], s.nodes[3:]...)
 	dead.kill()

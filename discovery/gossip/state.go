@@ -31,6 +31,7 @@ type savedMember struct {
 	Since time.Time      `json:"silent_since"` // When it was found dead. For a live member, it equals savedState.Saved.
 
 	Foreign bool `json:"foreign,omitempty"` // It advertises a loopback address from another host; see [Member].Foreign.
+	Stopped bool `json:"stopped,omitempty"` // See [Member].Stopped.
 }
 
 // savedSet is a set: all endpoints that one member announces.
@@ -92,8 +93,10 @@ func (sn *snapshots) restore(saved savedState, now time.Time) {
 			if since.After(now) { // The clock has not been set yet.
 				since = now
 			}
-			wasAlive := m.Since.Equal(saved.Saved)
-			sn.catalog.members[m.Name] = &Member{Name: m.Name, Addr: m.Addr, Since: since, Unconfirmed: wasAlive, Foreign: m.Foreign}
+			mayBeAlive := m.Since.Equal(saved.Saved) && !m.Stopped
+			sn.catalog.members[m.Name] = &Member{
+				Name: m.Name, Addr: m.Addr, Since: since, Unconfirmed: mayBeAlive, Foreign: m.Foreign, Stopped: m.Stopped,
+			}
 		}
 	}
 	sn.savedSets = saved.Sets
@@ -168,7 +171,7 @@ func (sn *snapshots) take(now time.Time) savedState {
 		if m.Alive || sn.membership.isUnconfirmed(m, now) {
 			since = now
 		}
-		saved.Members = append(saved.Members, savedMember{Name: m.Name, Addr: m.Addr, Since: since, Foreign: m.Foreign})
+		saved.Members = append(saved.Members, savedMember{Name: m.Name, Addr: m.Addr, Since: since, Foreign: m.Foreign, Stopped: m.Stopped})
 	}
 	for _, s := range sn.catalog.sets {
 		if s.left || sn.catalog.isSuperseded(s) {
@@ -189,8 +192,7 @@ func (sn *snapshots) take(now time.Time) savedState {
 func (sn *snapshots) takeWithRecords(now time.Time) savedState {
 	saved := sn.take(now)
 	saved.Label = &sn.label
-	const withSecrets = true
-	for _, w := range sn.replica.wireRecords(now, withSecrets) {
+	for _, w := range sn.replica.wireRecords(now) {
 		saved.Facts = append(saved.Facts, savedRecord{
 			Kind: w.kind, Key: w.key, Value: w.value, Owner: w.owner, Stamp: w.stamp,
 			Until: now.Add(w.ttl), Deleted: w.deleted, Secret: w.secret,

@@ -10,12 +10,13 @@ import (
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 // realState returns what a node saves of another member and a record, at the time at which the clock of testing/synctest starts.
 func realState(t testing.TB) []byte {
 	now := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
-	n := must.Value(New(Options{Name: "edge", Bind: "127.0.0.1:0"}))(t)
+	n := must.Value(New(Options{KeyFile: testkey.File(t), Name: "edge", Bind: "127.0.0.1:0"}))(t)
 	n.catalog.members["agent~1"] = &Member{Name: "agent~1", Addr: netip.MustParseAddrPort("192.0.2.1:7946"), Alive: true}
 	n.catalog.putSet(wireSet{origin: "agent~1", seq: 3, announcements: []announcement{
 		{service: "emqx", addr: netip.MustParseAddrPort("192.0.2.1:1883"), weight: 2, tags: map[string]string{"zone": "a"}},

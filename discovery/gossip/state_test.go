@@ -15,12 +15,13 @@ import (
 	"github.com/mqedge/mqedge/internal/diskjob"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 // restored returns a node that has read its state but does not run.
 func restored(t *testing.T, o Options) *Node {
 	t.Helper()
-	o.Bind = "127.0.0.1:0"
+	o.Bind, o.KeyFile = "127.0.0.1:0", testkey.File(t)
 	n, err := New(o)
 	must.Succeed(t, err)
 	n.Restore()
@@ -123,7 +124,7 @@ func TestMalformedSavedRecordsAreSkipped(t *testing.T) {
 // savedAt returns the state of a process that knew a member, and the drain x with an hour left.
 func savedAt(saved time.Time) savedState {
 	record := savedRecord{Kind: "drain", Key: "x", Value: []byte("1"), Owner: "a~1", Stamp: uint64(saved.UnixMilli()) << 16, Until: saved.Add(time.Hour)}
-	member := savedMember{"b~1", netip.MustParseAddrPort("127.0.0.1:1"), saved, false}
+	member := savedMember{Name: "b~1", Addr: netip.MustParseAddrPort("127.0.0.1:1"), Since: saved}
 	return savedState{Saved: saved, Facts: []savedRecord{record}, Members: []savedMember{member}}
 }
 
@@ -142,10 +143,10 @@ func TestARestoredRecordIsNotSentUntilTheClockIsSet(t *testing.T) {
 		saved := time.Now().AddDate(0, 0, 3)
 		n := withState(t, savedAt(saved))
 		write(t, n, drain("new", "1"), time.Hour)
-		if sent := n.replica.wireRecords(time.Now(), false); len(sent) != 1 || sent[0].key != "new" {
+		if sent := n.replica.wireRecords(time.Now()); len(sent) != 1 || sent[0].key != "new" {
 			t.Errorf("before the clock is set, it sends %+v", sent)
 		}
-		if sent := n.replica.wireRecords(saved, false); len(sent) != 1 || sent[0].key != "x" || sent[0].ttl != time.Hour {
+		if sent := n.replica.wireRecords(saved); len(sent) != 1 || sent[0].key != "x" || sent[0].ttl != time.Hour {
 			t.Errorf("after the clock is set, it sends %+v", sent)
 		}
 	})
@@ -156,7 +157,8 @@ func TestRestoredMembersAreUnconfirmedUntilSeenOrGivenUp(t *testing.T) {
 		now := time.Now()
 		addr := func(port uint16) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), port) }
 		n := withState(t, savedState{Saved: now, Members: []savedMember{
-			{"dead~1", addr(1), now.Add(-time.Hour), false}, {"restarted~1", addr(2), now, false}, {"seen~1", addr(3), now, false}, {"silent~1", addr(4), now, false},
+			{Name: "dead~1", Addr: addr(1), Since: now.Add(-time.Hour)}, {Name: "restarted~1", Addr: addr(2), Since: now},
+			{Name: "seen~1", Addr: addr(3), Since: now}, {Name: "silent~1", Addr: addr(4), Since: now},
 		}})
 		expect := func(n *Node, want ...string) {
 			t.Helper()

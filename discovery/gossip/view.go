@@ -30,7 +30,7 @@ type State uint8
 
 const (
 	Present   State = iota // a live member announces it
-	Suspected              // all members that announced it are dead; it may still work
+	Suspected              // all members that announced it are dead or stopped; it may still work
 	Left                   // withdrawn: no new connections
 )
 
@@ -51,6 +51,7 @@ type Endpoint struct {
 	State     State
 	Health    Health
 	Held      bool // it appeared and disappeared too often, and is not used for a while
+	Stopped   bool // it is Suspected, and the member whose announcement counts was stopped
 	Tags      map[string]string
 	Facts     map[string]string
 	Announced []string // names of the members that announce or announced it; sorted
@@ -65,7 +66,7 @@ func (e Endpoint) Suspect() bool { return e.State == Suspected }
 
 func (e Endpoint) equal(o Endpoint) bool {
 	return e.Endpoint == o.Endpoint && e.State == o.State && e.Health == o.Health && e.Held == o.Held && e.Host == o.Host &&
-		maps.Equal(e.Tags, o.Tags) && maps.Equal(e.Facts, o.Facts) && slices.Equal(e.Announced, o.Announced)
+		e.Stopped == o.Stopped && maps.Equal(e.Tags, o.Tags) && maps.Equal(e.Facts, o.Facts) && slices.Equal(e.Announced, o.Announced)
 }
 
 // view is the list of one service's endpoints, computed from the catalog's sets (each gossip member's announcements). Its histories let it
@@ -111,9 +112,11 @@ func (v *view) rebuild(c *catalog, now time.Time) bool {
 			v.histories[addr] = h
 		}
 		lastSignOfLife := later(m.lastAlive, h.workedAt)
+		// No pool uses an endpoint that is down or draining, so nothing else would show that the node of a retired host is gone.
+		wasUnusableAtStop := m.Stopped && m.Health != Up
 		if m.State == Present {
 			h.failed, h.expired = false, false
-		} else if v.anyPresent && (h.failed || v.hasElapsed(lastSignOfLife, c.suspectLimit, now)) {
+		} else if v.anyPresent && (h.failed || wasUnusableAtStop || v.hasElapsed(lastSignOfLife, c.suspectLimit, now)) {
 			// A suspected endpoint expires if it has failed, or has shown no sign of life for suspectLimit. Another endpoint must be
 			// Present, so that losing contact with all announcers does not empty the pool.
 			h.expired = true
@@ -264,7 +267,7 @@ func mergeAnnouncements(c *catalog, service string) map[netip.AddrPort]mergedEnd
 		m := b.mergedEndpoint
 		m.Endpoint.Endpoint = balancer.Endpoint{Addr: addr.String(), Weight: b.announcement.weight, Source: "gossip"}
 		m.addr = addr
-		m.Host, _, _ = cutName(b.origin)
+		m.Host, m.Stopped = hostOf(b.origin), c.hasStopped(b.origin)
 		m.Health, m.Tags, m.Facts = b.announcement.health, b.announcement.tags, b.announcement.facts
 		slices.Sort(m.Announced)
 		merged[addr] = m

@@ -86,6 +86,22 @@ func (vs *views) updateSuspect(service, addr string, update func(*history)) {
 	}
 }
 
+// originsOfSuspects returns the names of the members whose endpoints a watcher uses although no live member announces them.
+func (vs *views) originsOfSuspects() map[string]bool {
+	origins := make(map[string]bool)
+	for service, v := range vs.byService {
+		for _, e := range v.current {
+			if !e.Suspect() || !vs.watchers.any(service) {
+				continue
+			}
+			for _, origin := range e.Announced {
+				origins[origin] = true
+			}
+		}
+	}
+	return origins
+}
+
 // needsSet reports whether a dead member's set must be kept: one of its endpoints has worked recently, or one of its services has no live
 // announcer. Losing contact with all agents must not empty a pool.
 func (vs *views) needsSet(s *set, now time.Time) bool {

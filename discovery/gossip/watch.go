@@ -43,7 +43,10 @@ func (n *Node) Failed(service, addr string) {
 func (n *Node) Works(service, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.views.updateSuspect(service, addr, func(h *history) { h.failed, h.workedAt = false, time.Now() })
+	n.views.updateSuspect(service, addr, func(h *history) {
+		h.failed, h.workedAt = false, time.Now()
+		n.catalog.renewStoppedSets(h.last.Announced, h.workedAt)
+	})
 }
 
 // watchers notifies goroutines that wait for a name to change.

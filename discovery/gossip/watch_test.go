@@ -5,12 +5,14 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 // An endpoint that is heard of is published a moment later. Who asks in between, as edges do for their status, must not take the
 // news away from those who watch.
 func TestReadingEndpointsDoesNotHideAChangeFromWatchers(t *testing.T) {
-	n, err := New(Options{Bind: "127.0.0.1:0"})
+	n, err := New(Options{KeyFile: testkey.File(t), Bind: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
 	}

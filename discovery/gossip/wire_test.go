@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/keyfile"
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 func sampleMessages(t testing.TB) [][]byte {
@@ -84,7 +85,7 @@ func FuzzDecode(f *testing.F) {
 	for _, b := range sampleMessages(f) {
 		f.Add(b)
 	}
-	n, err := New(Options{Bind: "127.0.0.1:0"})
+	n, err := New(Options{KeyFile: testkey.File(f), Bind: "127.0.0.1:0"})
 	if err != nil {
 		f.Fatal(err)
 	}

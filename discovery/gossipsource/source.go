@@ -53,7 +53,8 @@ type Options struct {
 	Node     *gossip.Node
 	Upstream string
 	Pool     *balancer.Pool
-	// Prober finds out which of the hosts that announce the same EMQX node really run it.
+	// Prober finds out which of the hosts that announce the same EMQX node really run it. It also probes the idle endpoints of
+	// stopped members.
 	Prober balancer.Prober
 	// Reported is called after each update. It must not block.
 	Reported func()
@@ -76,6 +77,7 @@ func (s *Source) Run(ctx context.Context, previous discovery.Report, report func
 	s.begin(previous, report)
 	var all sync.WaitGroup
 	all.Go(func() { s.reportHealth(ctx) })
+	all.Go(func() { s.probeIdleEndpoints(ctx) })
 	all.Go(func() { s.expireInherited(ctx) })
 	all.Go(func() { s.clones.run(ctx) })
 	s.options.Node.Watch(ctx, s.options.Service, s.update)

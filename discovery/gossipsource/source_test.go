@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 	"github.com/mqedge/mqedge/internal/test/testlog"
 )
 
@@ -148,7 +149,7 @@ func TestAnEndpointThatExpectsAnotherPROXYHeaderIsLoggedOnce(t *testing.T) {
 }
 
 func TestEndpointsFollowTheAnnouncementsOfANode(t *testing.T) {
-	node, err := gossip.New(gossip.Options{Name: "edge-1", Bind: "127.0.0.1:0"})
+	node, err := gossip.New(gossip.Options{KeyFile: testkey.File(t), Name: "edge-1", Bind: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestAnEdgeThatSharesNothingOrdersItsCertificates(t *testing.T) {
-	e := newEdge(t) // gossip is not encrypted
+	e := newEdge(t) // Its gossip.share lacks certificates.
 	release, ok := e.Claim(t.Context(), "mqtt.example.com-01234567")
 	if !ok {
 		t.Fatal("the claim failed")

@@ -34,7 +34,7 @@ func watchRecords(ctx context.Context, store *records.Store, kind string, update
 	}
 }
 
-// writeSecret writes a record that gossip sends only with encryption and that no file contains.
+// writeSecret writes a record that no file contains.
 func writeSecret(store *records.Store, kind, key string, value []byte, ttl time.Duration) (records.Record, error) {
 	now := time.Now()
 	return store.Write(records.Record{Kind: kind, Key: key, Value: value, Until: now.Add(ttl), Secret: true}, now)

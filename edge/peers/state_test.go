@@ -7,6 +7,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 // edge is an edge with an upstream emqx.
@@ -30,7 +31,7 @@ func newEdge(t *testing.T, addrs ...string) *edge {
 
 func newNode(t *testing.T) *gossip.Node {
 	t.Helper()
-	node, err := gossip.New(gossip.Options{Name: "edge-1", Bind: "127.0.0.1:0"})
+	node, err := gossip.New(gossip.Options{KeyFile: testkey.File(t), Name: "edge-1", Bind: "127.0.0.1:0"})
 	must.Succeed(t, err)
 	return node
 }

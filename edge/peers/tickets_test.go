@@ -50,22 +50,6 @@ func TestAllEdgesWriteWithTheOldestSecret(t *testing.T) {
 	}
 }
 
-func TestUnencryptedSecretsAreNotUsed(t *testing.T) {
-	e := newEdge(t) // without a key
-	key := strconv.FormatInt(certs.TicketPeriod(time.Now()), 10) + " a"
-	_, err := writeSecret(e.node.Records(), KindTickets, key, make([]byte, 32), time.Hour) // any process of this host can do this
-	must.Succeed(t, err)
-	e.configure()
-	if resumesAtAnotherEdge(t, e.TicketSecrets()) {
-		t.Error("an unencrypted secret is used")
-	}
-	var accepted certs.SharedSecrets
-	accepted.Set(decodeSecrets(activeRecords(e.node.Records(), KindTickets)))
-	if !resumesAtAnotherEdge(t, &accepted) {
-		t.Error("the secret is unusable, so this test proves nothing")
-	}
-}
-
 // resumesAtAnotherEdge reports whether two listeners with these secrets accept each other's session tickets.
 func resumesAtAnotherEdge(t *testing.T, secrets *certs.SharedSecrets) (resumed bool) {
 	t.Helper()

@@ -44,6 +44,9 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		hooks    *exhook.Status
 	}
 	slow := func(e *admin.Endpoint, seconds float64) { e.AnswerSeconds, e.ConnectsTotal = seconds, 10 }
+	stoppedFor := func(d time.Duration, inUse bool) []gossip.Member {
+		return []gossip.Member{{Left: true, Stopped: true, EndpointsInUse: inUse, Since: time.Now().Add(-d)}}
+	}
 	automatic := func(notAfter time.Time) []admin.Certificate {
 		return []admin.Certificate{{NotAfter: notAfter, Error: "refused", ACME: &acme.Status{Error: "refused"}}}
 	}
@@ -81,6 +84,9 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"lost log lines":                      {func(p parts) { p.LostLogLines = 1 }, "log_failing", true},
 		"a failed upgrade":                    {func(p parts) { p.Upgrade = &upgrade.Report{State: upgrade.Failed, At: time.Now()} }, "upgrade_failed", false},
 		"a member that has left":              {func(p parts) { p.Members = []gossip.Member{{Left: true}} }, "", false},
+		"an agent in a restart":               {func(p parts) { p.Members = stoppedFor(time.Minute, true) }, "", false},
+		"an agent that stays stopped":         {func(p parts) { p.Members = stoppedFor(time.Hour, true) }, "member_unreachable", false},
+		"the agent of a retired host":         {func(p parts) { p.Members = stoppedFor(time.Hour, false) }, "", false},
 		"a dead member":                       {func(p parts) { p.Members = []gossip.Member{{}} }, "member_unreachable", false},
 		"a member behind NAT":                 {func(p parts) { p.Members = []gossip.Member{{Alive: true, NeverResponded: true}} }, "member_unreachable", false},
 		"a member on a foreign loopback":      {func(p parts) { p.Members = []gossip.Member{{Alive: true, Foreign: true}} }, "member_unreachable", false},

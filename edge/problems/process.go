@@ -89,11 +89,18 @@ func (f *finder) advisePostponed() {
 	}
 }
 
+// maxRestartTime is how long a stopped agent may be away before that is a problem. Meanwhile nobody checks or withdraws its endpoints.
+const maxRestartTime = 5 * time.Minute
+
 // checkDiscovery has the rules for gossip and for what this process announces.
 func (f *finder) checkDiscovery() {
 	for _, m := range f.Members {
 		subject := "gossip member " + m.Host
 		switch {
+		case m.EndpointsInUse && !m.Forgotten && f.now.Sub(m.Since) > maxRestartTime:
+			f.add(problem.MemberUnreachable, subject, "gossip member %s (%s) is stopped; its endpoints stay in use while they respond", m.Host, m.Addr)
+			f.setRemedy("start it again; to retire its host, drain its nodes and stop them")
+			f.groupByCause(m.Host, "stopped gossip members, whose endpoints stay in use while they respond")
 		case m.Left || m.Unconfirmed || m.Forgotten:
 		case m.Foreign:
 			f.add(problem.MemberUnreachable, subject,

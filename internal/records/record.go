@@ -32,7 +32,7 @@ type Record struct {
 	Until      time.Time // The record applies until then.
 	Remembered time.Time // The record is kept until then, so that an older version cannot return. It is at least Until.
 	Deleted    bool
-	Secret     bool // A secret is never written to a file or sent without encryption.
+	Secret     bool // A secret is never written to a file.
 }
 
 // Applies reports whether the record is in force: it is neither deleted nor has it ended.

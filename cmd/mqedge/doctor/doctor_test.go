@@ -19,6 +19,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
@@ -118,7 +119,7 @@ func readHost(t *testing.T, archive *txtar.Archive) (*Host, *configs.Config) {
 		case f.Name == "links", f.Name == "binds", f.Name == "endpoints", f.Name == "want":
 			special[f.Name] = string(f.Data)
 		case f.Name == "mqedge.yaml":
-			c, problems := configs.Parse(filepath.Join(root, f.Name), f.Data)
+			c, problems := configs.Parse(filepath.Join(root, f.Name), []byte(testkey.Add(string(f.Data), testkey.File(t))))
 			if problems.Err() != nil {
 				t.Fatal(problems)
 			}

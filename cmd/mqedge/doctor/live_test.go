@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
@@ -30,7 +31,7 @@ func listen(t *testing.T, network, address string) *net.TCPListener {
 
 func parse(t *testing.T, text string) *configs.Config {
 	t.Helper()
-	c, problems := configs.Parse("mqedge.yaml", []byte(text))
+	c, problems := configs.Parse("mqedge.yaml", []byte(testkey.Add(text, testkey.File(t))))
 	if problems.Err() != nil {
 		t.Fatal(problems)
 	}
