@@ -103,3 +103,18 @@ func TestAStoppedEdgeKeepsItsNodesInUseAndIsNotWaitedFor(t *testing.T) {
 		t.Errorf("drain --wait: exit code %d, want 0 and no word of the stopped edge:\n%s%s", code, out, errs)
 	}
 }
+
+func TestLongTheStopOfASidecarWithholdsNoFurtherNode(t *testing.T) {
+	t.Parallel()
+	hosts, c := newInternet(t, uniqueName("stopped-sidecar"), 2).hosts, newCluster(t)
+	a, b := startLoopbackHost(t, c, hosts[0], mqedge), startLoopbackHost(t, c, hosts[1], mqedge)
+	e, withoutHooks := a.startEdge(c, mqedge), b.brokers[1]
+	b.nodes[1].unloadHooks()
+	e.awaitExcluded(withoutHooks, true)
+
+	b.agent.stopInOrder()
+	e.awaitStopped("agent-2")
+	if by := a.serves(e, 12); len(by) != 3 || by[withoutHooks.address()] > 0 {
+		t.Errorf("clients by endpoint = %v, want some at each but %s", by, withoutHooks.address())
+	}
+}

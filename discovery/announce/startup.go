@@ -33,8 +33,9 @@ func (a *Announcer) finishStartup() bool {
 	inherited := a.unverifiedAmong(orphans)
 	awaitsEngine := a.config.Docker != nil && !a.startup.containersListed
 	isContainer := func(o gossip.Announcement) bool { return o.Facts[FactContainer] != "" }
+	mayLackContainers := awaitsEngine && slices.ContainsFunc(orphans, isContainer)
 	// The edges use the previous announcement meanwhile, so this wait needs no time limit.
-	wouldInterruptService := awaitsEngine && slices.ContainsFunc(orphans, isContainer) || slices.ContainsFunc(inherited, (*entry).awaitsFirstCheck)
+	wouldInterruptService := mayLackContainers || slices.ContainsFunc(inherited, (*entry).awaitsFirstCheck)
 	mayLearnOfOrphans := !hasJoined && slices.ContainsFunc(a.entries, (*entry).isUnverified)
 	incomplete := awaitsEngine || mayLearnOfOrphans || slices.ContainsFunc(a.entries, (*entry).awaitsFirstCheck)
 	// There is no time limit while no entry is ready.

@@ -220,9 +220,12 @@ func TestOptionsThatCannotWorkAreNamedWithTheRemedy(t *testing.T) {
 		o    Options
 		want []string
 	}{
-		"no key":                 {Options{Bind: "127.0.0.1:0"}, []string{"gossip.key_file: is missing", "mqedge keygen"}},
-		"missing key file":       {Options{Bind: "127.0.0.1:0", KeyFile: filepath.Join(t.TempDir(), "none")}, []string{"gossip.key_file", "no such file", "mqedge keygen >"}},
-		"taken port":             {Options{Bind: busy.Addr().String(), KeyFile: keys}, []string{"gossip.bind " + busy.Addr().String() + ": the TCP or UDP port is in use", "ss -lntup"}},
+		"no key":           {Options{Bind: "127.0.0.1:0"}, []string{"gossip.key_file: is missing", "mqedge keygen"}},
+		"missing key file": {Options{Bind: "127.0.0.1:0", KeyFile: filepath.Join(t.TempDir(), "none")}, []string{"gossip.key_file", "no such file", "mqedge keygen >"}},
+		"taken port": {
+			Options{Bind: busy.Addr().String(), KeyFile: keys},
+			[]string{"gossip.bind " + busy.Addr().String() + ": the TCP or UDP port is in use", "ss -lntup"},
+		},
 		"foreign address":        {Options{Bind: "203.0.113.1:0", KeyFile: keys}, []string{"gossip.bind 203.0.113.1:0: this host does not have the address", "0.0.0.0"}},
 		"bind without port":      {Options{Bind: "0.0.0.0"}, []string{`gossip.bind "0.0.0.0": expected IP:port`}},
 		"advertise nothing":      {Options{Bind: "127.0.0.1:0", Advertise: "0.0.0.0", KeyFile: keys}, []string{"gossip.advertise: 0.0.0.0 is not usable by other members"}},

@@ -12,7 +12,8 @@ var (
 	announcementsDesc = prometheus.NewDesc("mqedge_gossip_announcements",
 		"Endpoints that gossip members announce, by service. An endpoint that two members announce counts twice.", []string{"service"}, nil)
 	suspectedDesc = prometheus.NewDesc("mqedge_gossip_suspected",
-		"Endpoints that are still in use, although every gossip member that announced them is stopped, dead or unreachable.", []string{"service"}, nil)
+		"Endpoints that are still in use, although every gossip member that announced them is stopped, dead or unreachable.",
+		[]string{"service"}, nil)
 	recordsDesc = prometheus.NewDesc("mqedge_gossip_facts",
 		"Records that the gossip members share with each other, such as drains and health reports, by kind.", []string{"kind"}, nil)
 	refusedDesc = prometheus.NewDesc("mqedge_gossip_refused_total",

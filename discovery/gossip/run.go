@@ -16,9 +16,9 @@ const (
 	senders          = 4               // The number of goroutines that send queued messages.
 )
 
-// Run takes part in the cluster until ctx ends. Unless Leave or Stop was called before, others then consider this node dead. A node can only run
-// once. When Run returns, its sockets are closed and its goroutines have ended, except some of memberlist's own that sleep until their
-// timers fire, which takes seconds.
+// Run takes part in the cluster until ctx ends. Unless Leave or Stop was called before, others then consider this node dead. A node can
+// only run once. When Run returns, its sockets are closed and its goroutines have ended, except some of memberlist's own that sleep until
+// their timers fire, which takes seconds.
 func (n *Node) Run(ctx context.Context) error {
 	if err := n.Listen(ctx); err != nil {
 		return err

@@ -98,7 +98,8 @@ func (f *finder) checkDiscovery() {
 		subject := "gossip member " + m.Host
 		switch {
 		case m.EndpointsInUse && !m.Forgotten && f.now.Sub(m.Since) > maxRestartTime:
-			f.add(problem.MemberUnreachable, subject, "gossip member %s (%s) is stopped; its endpoints stay in use while they respond", m.Host, m.Addr)
+			f.add(problem.MemberUnreachable, subject,
+				"gossip member %s (%s) is stopped; its endpoints stay in use while they respond", m.Host, m.Addr)
 			f.setRemedy("start it again; to retire its host, drain its nodes and stop them")
 			f.groupByCause(m.Host, "stopped gossip members, whose endpoints stay in use while they respond")
 		case m.Left || m.Unconfirmed || m.Forgotten:
