@@ -114,7 +114,9 @@ func (c *catalog) releaseAdoptedEndpoints() {
 		rest.announcements = maps.Clone(stopped.announcements)
 		rest.release(&c.own.set)
 		for _, other := range c.sets {
-			if c.alive(other.origin) && !c.members[other.origin].Stopped {
+			// memberlist lists a process as alive for some seconds after an upgrade has replaced it.
+			isRunning := c.alive(other.origin) && !c.members[other.origin].Stopped && !c.isSuperseded(other)
+			if isRunning {
 				rest.release(other)
 			}
 		}

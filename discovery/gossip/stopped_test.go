@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"log/slog"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -189,4 +190,20 @@ func TestARestartedEdgeRemembersAStop(t *testing.T) {
 			t.Errorf("the agent = %+v, want it stopped", m)
 		}
 	})
+}
+
+// memberlist lists the process before an upgrade as alive for some more seconds.
+func TestAStopRightAfterAnUpgradeWithdrawsNothing(t *testing.T) {
+	c, addr := idle(t, "edge").catalog, netip.MustParseAddrPort(stoppedAgentAddr)
+	endpoint := must.Value(at("emqx", firstNode)[0].resolve(addr.Addr()))(t)
+	for _, name := range []string{"agent~1", "agent~2"} {
+		c.memberJoined(name, addr, noon)
+		c.putSet(wireSet{origin: name, seq: 1, announcements: []announcement{endpoint}}, noon)
+	}
+	c.members["agent~2"].Stopped = true
+	c.memberGone("agent~2", noon)
+	c.releaseAdoptedEndpoints()
+	if got := mergeAnnouncements(c, "emqx"); !got[endpoint.addr].Stopped {
+		t.Errorf("endpoints = %+v, want %s of the stopped member", got, firstNode)
+	}
 }
