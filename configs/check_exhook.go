@@ -54,18 +54,8 @@ func (c *checker) checkGRPCUpstream(upstream, path string) {
 			a)
 	}
 	c.checkGRPCHash(u, path)
-	c.checkKnownHooks(u.ExHook, path+".exhook")
 	c.checkIngressHook(u.ExHook, path+".exhook")
 	c.checkHookStateFile(upstream, path)
-}
-
-// checkKnownHooks recommends the settings that are needed if an EMQX node starts while no provider is up.
-func (c *checker) checkKnownHooks(x *ExHook, path string) {
-	if x == nil || len(x.Hooks) > 0 || x.StateFile != "" || c.failed(path+".hooks") || c.failed(path+".state_file") {
-		return
-	}
-	c.warnf(path, "an EMQX node that starts while no hook server is up runs without hooks and accepts every client: "+
-		"list the hooks in exhook.hooks, or set exhook.state_file")
 }
 
 // checkIngressHook checks that providers can be called for message.ingress, if it is configured.

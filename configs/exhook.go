@@ -5,7 +5,7 @@ import "time"
 // ExHook makes an upstream treat gRPC calls as hooks of EMQX. Its endpoints are hook servers, which EMQX calls providers.
 type ExHook struct {
 	Hooks          []HookSpec    `yaml:"hooks"`
-	StateFile      string        `yaml:"state_file" kind:"file"` // "": none
+	StateFile      string        `yaml:"state_file" kind:"file"` // "": a file in the state directory
 	Timeout        time.Duration `yaml:"timeout"`                // 0: the caller's timeout, less a margin
 	Retries        int           `yaml:"retries" default:"1" min:"0" max:"10"`
 	RetryCancelled bool          `yaml:"retry_cancelled" default:"true"`

@@ -28,7 +28,7 @@ type Gossip struct {
 	KeyFile   string         `yaml:"key_file" kind:"file"` // "" means no encryption, which needs a loopback Bind.
 	Label     string         `yaml:"label" default:"mqedge"`
 	Allow     []netip.Prefix `yaml:"allow" restricts:"yes"`  // If empty, members may have any address.
-	StateFile string         `yaml:"state_file" kind:"file"` // If "", learned endpoints are not saved.
+	StateFile string         `yaml:"state_file" kind:"file"` // If "", the file is in the state directory.
 
 	// Share lists what edges share besides endpoints.
 	Share []string `yaml:"share" default:"[drains, health, tickets, certificates]" one_of:"drains health tickets certificates"`

@@ -1,6 +1,4 @@
 package configs
 
-import "os"
-
 // InImage reports whether this process runs in mqedge's container image.
-func InImage() bool { return os.Getenv(imageStateDirectoryEnv) != "" }
+func InImage() bool { return ImageStateDirectory() != "" }

@@ -1,7 +1,6 @@
 package configs
 
 import (
-	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -13,45 +12,35 @@ import (
 
 var errNotRegular = errors.New("not a regular file")
 
-// stateFileSuffix ends the default name of the state file.
+// stateFileSuffix follows gossip.state_file in the name of the file that keeps the commands.
 const stateFileSuffix = ".records"
 
 // The environment variables that name a directory for state.
 const (
 	stateDirectoryEnv = "STATE_DIRECTORY" // systemd sets it.
-	// The container image sets this variable, and ${STATE_DIRECTORY} in a configuration falls back to it. If the image set STATE_DIRECTORY,
-	// [Config.StatePath] would choose that directory even in containers that have their volume elsewhere, or are read-only.
+	// The container image sets this variable, and ${STATE_DIRECTORY} in a configuration falls back to it. Unlike STATE_DIRECTORY, it is
+	// only a suggestion, because a container may have its volume elsewhere, or be read-only.
 	imageStateDirectoryEnv = "MQEDGE_IMAGE_STATE_DIRECTORY"
 )
 
-// StatePath returns the path of the state file, which keeps commands such as drains across restarts: state_file or its default, or "" if
-// there is no place for it. In the state directory the file is named after the configuration file, so that two mqedge processes with the
-// same directory do not overwrite each other's state.
-func (c *Config) StatePath(configFile string) string {
-	if c.StateFile != "" {
-		return c.StateFile
-	}
+// StateDirectory returns the directory that systemd or the operator has chosen for the state files, or "".
+func StateDirectory() string {
 	if dirs := filepath.SplitList(os.Getenv(stateDirectoryEnv)); len(dirs) > 0 && filepath.IsAbs(dirs[0]) {
-		return defaultStateFile(dirs[0], configFile)
-	}
-	if c.Gossip != nil && c.Gossip.StateFile != "" {
-		return c.Gossip.StateFile + stateFileSuffix
+		return dirs[0]
 	}
 	return ""
 }
 
-// ContainerStatePath is [Config.StatePath], or else where the state file would be in the image's directory. In an upgrade, the new
-// container finds the old one through the directory of this path. The file need not exist: sharing that directory as a volume is enough.
-func (c *Config) ContainerStatePath(configFile string) string {
-	path := c.StatePath(configFile)
-	if dir := os.Getenv(imageStateDirectoryEnv); path == "" && dir != "" {
-		return defaultStateFile(dir, configFile)
-	}
-	return path
-}
+// ImageStateDirectory returns the container image's directory for state files, or "" outside the image.
+func ImageStateDirectory() string { return os.Getenv(imageStateDirectoryEnv) }
 
-func defaultStateFile(dir, configFile string) string {
-	return filepath.Join(dir, filepath.Base(cmp.Or(configFile, "mqedge"))+stateFileSuffix)
+// ExplicitStateFile returns the file that keeps commands such as drains, if it follows from a key: state_file, or else, without a
+// [StateDirectory], gossip.state_file. It returns "" if the file belongs in the state directory.
+func (c *Config) ExplicitStateFile() string {
+	if c.StateFile == "" && StateDirectory() == "" && c.Gossip != nil && c.Gossip.StateFile != "" {
+		return c.Gossip.StateFile + stateFileSuffix
+	}
+	return c.StateFile
 }
 
 // checkTopLevelStateFile checks state_file, if it is set. An unwritable directory is only a warning, because the check may run as

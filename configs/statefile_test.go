@@ -14,12 +14,12 @@ listeners: {mqtt: {bind: 127.0.0.1:1883, upstream: emqx}}
 upstreams: {emqx: {endpoints: [{address: 10.0.0.1:1883}]}}
 `
 
-func TestTheStateFileHasADefaultPlace(t *testing.T) {
+func TestKeysOverrideTheStateFile(t *testing.T) {
 	const gossip = "gossip: {bind: 127.0.0.1:7946, state_file: /data/gossip.json}\n"
 	for _, c := range []struct{ directory, text, want string }{
 		{"", "", ""},
 		{"", gossip, "/data/gossip.json.records"},
-		{"/var/lib/mqedge:/var/lib/other", gossip, "/var/lib/mqedge/edge.yaml.records"},
+		{"/var/lib/mqedge:/var/lib/other", gossip, ""},
 		{"/var/lib/mqedge", "state_file: state\n", "/etc/mqedge/state"},
 	} {
 		t.Setenv("STATE_DIRECTORY", c.directory)
@@ -27,7 +27,7 @@ func TestTheStateFileHasADefaultPlace(t *testing.T) {
 		if cfg == nil {
 			t.Fatal(problems)
 		}
-		if got := cfg.StatePath("/etc/mqedge/edge.yaml"); got != c.want {
+		if got := cfg.ExplicitStateFile(); got != c.want {
 			t.Errorf("%+v: the state file is %q", c, got)
 		}
 	}
@@ -46,11 +46,11 @@ func TestAnUnusableStateFileIsReported(t *testing.T) {
 	}
 }
 
-func TestTheRecommendedPathLeadsToAWritablePlaceEverywhere(t *testing.T) {
+func TestAPathInTheStateDirectoryLeadsToAWritablePlaceEverywhere(t *testing.T) {
 	const text = `gossip: {bind: 127.0.0.1:7946, state_file: "${STATE_DIRECTORY:-.}/gossip.json"}`
 	for name, c := range map[string]struct{ variable, gossip, records string }{
 		"directory": {"OTHER", "/etc/mqedge/gossip.json", "/etc/mqedge/gossip.json.records"},
-		"service":   {stateDirectoryEnv, "/state/gossip.json", "/state/edge.yaml.records"},
+		"service":   {stateDirectoryEnv, "/state/gossip.json", ""},
 		"image":     {imageStateDirectoryEnv, "/state/gossip.json", "/state/gossip.json.records"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -59,7 +59,7 @@ func TestTheRecommendedPathLeadsToAWritablePlaceEverywhere(t *testing.T) {
 			t.Setenv(c.variable, "/state")
 			cfg, problems := Parse("/etc/mqedge/edge.yaml", []byte(text+withoutStateFile))
 			must.Succeed(t, problems.Err())
-			if records := cfg.StatePath("edge.yaml"); cfg.Gossip.StateFile != c.gossip || records != c.records {
+			if records := cfg.ExplicitStateFile(); cfg.Gossip.StateFile != c.gossip || records != c.records {
 				t.Errorf("got %s and %s", cfg.Gossip.StateFile, records)
 			}
 		})

@@ -2,14 +2,10 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
-
-	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestAnEMQXNodeWithoutLoadedHooksIsReported(t *testing.T) {
@@ -45,16 +41,4 @@ func TestAnEMQXNodeWithoutLoadedHooksIsReported(t *testing.T) {
 	})
 	e.awaitMetric(missing, 0)
 	status("has not called a hook yet")
-}
-
-func TestCheckRecommendsHooksOrAStateFile(t *testing.T) {
-	t.Parallel()
-	file := filepath.Join(t.TempDir(), "mqedge.yaml")
-	for more, warned := range map[string]bool{"": true, "state_file: hooks.json": false, "hooks: [{name: client.authenticate}]": false} {
-		must.Succeed(t, os.WriteFile(file, []byte(strings.Replace(hooking("exhook: {"+more+"}", &provider{addr: "127.0.0.1:9001"}), ":0", ":9000", 1)), 0o600))
-		stdout, stderr, code := run(t, "check", file)
-		if code != 0 || strings.Contains(stdout+stderr, "list the hooks in exhook.hooks, or set exhook.state_file") != warned {
-			t.Errorf("exhook: {%s}: exit code %d\n%s%s", more, code, stdout, stderr)
-		}
-	}
 }

@@ -42,6 +42,7 @@ func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp(os.Getenv("GOTMPDIR"), "mqedge-e2e-") // beside the directories of tests, which link to its programs
 	if err == nil {
 		mqedge = filepath.Join(dir, "mqedge")
+		os.Setenv("XDG_STATE_HOME", filepath.Join(dir, "state")) // An edge whose directory is read-only must not write to the user's home.
 		err = build()
 	}
 	if err == nil {

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -47,6 +46,22 @@ func containersTakeTheConnections(t *testing.T, program, otherProgram string) {
 	must.Succeed(t, d.ping())
 	mustConnect(t, third.addr("mqtt"), nil, "new")
 	h.command("upgrade", 1, "no other container waits", h.volume, "with -p")
+}
+
+func TestCompatAContainerTakesOverAlthoughTheKeyOfItsStateFileWasRemoved(t *testing.T) {
+	t.Parallel()
+	previous, h, c := previousProgram(t), newEdgeHost(t), newCluster(t)
+	withoutKey := h.config + c.section("")
+	withKey := strings.Replace(withoutKey, "gossip: {", `gossip: {state_file: "${STATE_DIRECTORY:-.}/gossip.json", `, 1)
+	h.config, h.keys = withKey, c.keys
+	old := h.serving(containerOf(previous))
+	d := mustConnect(t, old.addr("mqtt"), nil, "stays")
+	h.config = withoutKey
+	upgraded := h.replace(old)
+	upgraded.command("kick", "stolen", "--for", "1h")
+	h.config = withKey
+	h.replace(upgraded, containerOf(previous)).awaitBlock("stolen", true)
+	must.Succeed(t, d.ping())
 }
 
 func TestLongTheNewestContainerTakesOverAndTheOthersGoOnWaiting(t *testing.T) {
@@ -114,7 +129,7 @@ func TestLongAWaitingContainerStartsNormallyIfTheOtherCannotHandOver(t *testing.
 			tooSmall.signal(signal)
 			tooSmall.exit()
 			h.serving()
-			if left, _ := os.ReadDir(h.volume); len(left) != 1 {
+			if left, _ := filepath.Glob(filepath.Join(h.volume, "*.sock")); len(left) != 1 {
 				t.Errorf("the volume should have only the socket of the new process: %v", left)
 			}
 		})

@@ -80,6 +80,9 @@ func (up *upstreamPlan) useCalls() (err error) {
 		Open:     func(*calls) (*calls, error) { return &calls{handlesHooks: handlesHooks}, nil },
 		Configure: func(c *calls) {
 			s := callSettings(u, up.relay, up.dialer)
+			if handlesHooks {
+				s.Hooks.StateFile = up.g.state.Hooks[up.name]
+			}
 			if c.carrier != nil {
 				c.carrier.Configure(s)
 				return
@@ -98,6 +101,7 @@ func (up *upstreamPlan) useCalls() (err error) {
 	return err
 }
 
+// callSettings returns the settings without the hooks' state file, which belongs to only one process at a time.
 func callSettings(u *configs.Upstream, r *relay.Relay, d dial.Dialer) exhook.Settings {
 	d.TCP = callTCPOptions(u.TCP)
 	s := exhook.Settings{
@@ -116,7 +120,7 @@ func callSettings(u *configs.Upstream, r *relay.Relay, d dial.Dialer) exhook.Set
 
 func hookSettings(x *configs.ExHook) *exhook.Hooks {
 	h := &exhook.Hooks{
-		StateFile: x.StateFile, Timeout: x.Timeout, HedgeAfter: x.HedgeAfter, EarlyAckQueue: x.EarlyAckQueue,
+		Timeout: x.Timeout, HedgeAfter: x.HedgeAfter, EarlyAckQueue: x.EarlyAckQueue,
 		MaxMessage: int(x.MaxMessageSize), RetryCancelled: x.RetryCancelled, HideTakeovers: x.HideTakeovers,
 		Limits: exhook.Limits{Deciding: x.InFlight.Deciding, Publish: x.InFlight.Publish, Notifying: x.InFlight.Notifying},
 		OnFailure: map[hook.Hook]hook.Fallback{

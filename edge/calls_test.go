@@ -35,7 +35,7 @@ func TestTheHooksOfTheConfigurationAreThoseThatAreKnown(t *testing.T) {
 func TestTheWordsOfExHookBecomeItsSettings(t *testing.T) {
 	u, x := configs.DefaultUpstream(), configs.DefaultExHook()
 	u.ExHook, u.HashMetadata, u.Tries = &x, "x-tenant", 4
-	x.StateFile, x.Timeout, x.HedgeAfter, x.Retries, x.EarlyAckQueue = "/state", time.Second, time.Minute, 2, 9
+	x.Timeout, x.HedgeAfter, x.Retries, x.EarlyAckQueue = time.Second, time.Minute, 2, 9
 	x.Hooks = []configs.HookSpec{{Name: "message.publish", Topics: []string{"a/#"}}}
 	x.OnFailure = configs.OnFailure{Authenticate: "allow", Authorize: "ignore", Publish: "deny"}
 	x.EarlyAck, x.CallAs = []string{"client.connected"}, "v2"
@@ -46,7 +46,7 @@ func TestTheWordsOfExHookBecomeItsSettings(t *testing.T) {
 	if authority := s.Authority("10.0.0.1:9000"); authority != "hooks.example.com" || !h.RetryCancelled || !poolOptions(&u, nil).Trials {
 		t.Errorf("%q %+v", authority, h)
 	}
-	if h.StateFile != "/state" || h.Timeout != time.Second || h.HedgeAfter != time.Minute || s.Retries != 2 || h.EarlyAckQueue != 9 || h.MaxMessage != 5<<20 ||
+	if h.Timeout != time.Second || h.HedgeAfter != time.Minute || s.Retries != 2 || h.EarlyAckQueue != 9 || h.MaxMessage != 5<<20 ||
 		h.Limits != (exhook.Limits{Deciding: 1, Publish: 2, Notifying: 3}) || h.CallAs != hook.V2 {
 		t.Errorf("%+v %+v", s, h)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/limits"
+	"github.com/mqedge/mqedge/edge/statedir"
 	"github.com/mqedge/mqedge/edge/statefile"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 	"github.com/mqedge/mqedge/proxy"
@@ -33,6 +34,7 @@ type generation struct {
 	departedListeners []*proxy.Listener            // Listeners that a reload has removed, but that may still have connections.
 	departedPools     []*balancer.Pool             // The pools of removed upstreams, which may still have connections.
 	accessLog         *accesslog.Log               // It is nil without an access log.
+	state             *statedir.Assignment         // The paths of the state files.
 	stateFile         *statefile.File              // It is nil without a state file.
 	admin             *adminServer                 // It is nil if the admin server is off.
 	gossip            *member                      // It is nil without gossip.

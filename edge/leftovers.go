@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/statedir"
 	"github.com/mqedge/mqedge/internal/atomicfile"
 	"github.com/mqedge/mqedge/internal/diskjob"
 )
@@ -17,7 +18,7 @@ const leftoversTimeout = time.Second
 
 // useLeftoverRemoval removes the temporary files that crashes have left, after a start and whenever a reload changes the directories.
 func (p *planner) useLeftoverRemoval() error {
-	dirs, upgrades := stateDirectories(p.g.config, p.options.ConfigFile), p.upgrades
+	dirs, upgrades := stateDirectories(p.g.config, p.g.state.Files), p.upgrades
 	_, err := component.Use(p.plan, component.Spec[[]string]{
 		Name: "leftover removal", Settings: dirs,
 		Stateless: "the next process reads the directories itself", // Why an upgrade passes nothing on.
@@ -39,20 +40,14 @@ func (p *planner) useLeftoverRemoval() error {
 }
 
 // stateDirectories returns the sorted directories in which mqedge writes files with package atomicfile.
-func stateDirectories(c *configs.Config, configFile string) (dirs []string) {
+func stateDirectories(c *configs.Config, state statedir.Files) (dirs []string) {
 	addFile := func(file string) {
 		if file != "" {
 			dirs = append(dirs, filepath.Dir(file))
 		}
 	}
-	addFile(c.StatePath(configFile))
-	if c.Gossip != nil {
-		addFile(c.Gossip.StateFile)
-	}
-	for _, u := range c.Upstreams {
-		if u.ExHook != nil {
-			addFile(u.ExHook.StateFile)
-		}
+	for _, file := range state.Paths() {
+		addFile(file)
 	}
 	for _, l := range c.Listeners {
 		if l.TLS == nil {

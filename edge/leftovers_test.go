@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/statedir"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
@@ -32,17 +33,15 @@ upstreams: {echo: {endpoints: [{address: ECHO}]}}
 
 func TestStateDirectoriesHasTheDirectoryOfEachWrittenFile(t *testing.T) {
 	c := &configs.Config{
-		StateFile: "/records/file",
-		Gossip:    &configs.Gossip{StateFile: "/gossip/file"},
-		Upstreams: map[string]*configs.Upstream{"plain": {}, "hooks": {ExHook: &configs.ExHook{StateFile: "/hooks/file"}}},
 		Listeners: map[string]*configs.Listener{
 			"plain":   {},
 			"tickets": {TLS: &configs.TLS{TicketKeysFile: "/tickets/file"}},
 			"acme":    {TLS: &configs.TLS{ACME: &configs.ACME{StateDir: "/acme"}}},
 		},
 	}
+	state := statedir.Files{Commands: "/records/file", Gossip: "/gossip/file", Hooks: map[string]string{"a": "/hooks/file", "b": ""}}
 	want := []string{"/acme", "/gossip", "/hooks", "/records", "/tickets"}
-	if got := stateDirectories(c, ""); !slices.Equal(got, want) {
+	if got := stateDirectories(c, state); !slices.Equal(got, want) {
 		t.Errorf("directories = %q, want %q", got, want)
 	}
 }

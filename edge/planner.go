@@ -29,8 +29,8 @@ type planner struct {
 // Components start in the order in which they are used here, and stop in the reverse order.
 func (p *planner) prepare() error {
 	return untilError(
-		p.useAccessLog, p.useStateFile, p.useGossip, p.useACME, p.useUpstreams, p.useListeners, p.useReadiness, p.useHookGate, p.useDelivery,
-		p.useMaintenance, p.useSockets, p.useAdmin, p.useDestinations, p.useAutoReload, p.useLeftoverRemoval,
+		p.useAccessLog, p.useStateDirectory, p.useStateFile, p.useGossip, p.useACME, p.useUpstreams, p.useListeners, p.useReadiness,
+		p.useHookGate, p.useDelivery, p.useMaintenance, p.useSockets, p.useAdmin, p.useDestinations, p.useAutoReload, p.useLeftoverRemoval,
 	)
 }
 

@@ -36,10 +36,10 @@ func ownerWithoutGossip() string {
 	return host[:min(len(host), 64)] + "~" + strconv.FormatInt(time.Now().UnixNano(), 36)
 }
 
-// useStateFile adds the state file to the plan, if its path is configured or has a default. Only a start reads it: after a reload or an
+// useStateFile adds the state file to the plan, unless no directory is writable. Only a start reads it: after a reload or an
 // upgrade the process has the current records, and the file may be outdated.
 func (p *planner) useStateFile() (err error) {
-	path := p.g.config.StatePath(p.options.ConfigFile)
+	path := p.g.state.Commands
 	if path == "" {
 		return nil
 	}

@@ -53,6 +53,8 @@ func TestSavedRecordsAreThereAfterARestart(t *testing.T) {
 	if err := h.current.Load().stateFile.Save(); err != nil {
 		t.Fatal(err)
 	}
+	h.stop()
+	h.waitEnd()
 	wantExamples(t, startEdge(t, recordsConfig, Options{ConfigFile: "edge.yaml"}).Edge, "local", "shared")
 	wantExamples(t, startEdge(t, recordsConfig, Options{ConfigFile: "agent.yaml"}).Edge)
 }

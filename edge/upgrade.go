@@ -281,9 +281,7 @@ func (u *upgrader) releaseExclusive(components *component.Set) {
 	components.Stop(stateFileComponent)
 	for name, up := range g.upstreams {
 		if c := g.config.Upstreams[name]; up.calls != nil && c.ExHook != nil {
-			s := callSettings(c, u.relay, up.dialer)
-			s.Hooks.StateFile = "" // Stop writing the hooks' state file.
-			up.calls.carrier.Configure(s)
+			up.calls.carrier.Configure(callSettings(c, u.relay, up.dialer)) // These settings have no state file.
 		}
 	}
 	if g.admin != nil {

@@ -124,7 +124,10 @@ func (u *Upstream) restoreState() {
 	if data := u.inheritedState; data != nil {
 		u.inheritedState = nil
 		if state, err := hook.ParseState(data); err == nil {
-			u.do(func() { u.applyState(state) })
+			u.do(func() {
+				u.applyState(state)
+				u.stateChanged = true // The previous process may have had no file, and the hooks may not change for months.
+			})
 			return
 		}
 	}
@@ -182,5 +185,6 @@ func (u *Upstream) Backlog() (notifications int, stall time.Duration) {
 
 // Problem returns why the state file cannot be written, or nil.
 func (u *Upstream) Problem() error {
-	return u.stateFile.problem.Err(problem.StateNotSaved, problem.UpstreamSubject(u.name), "upstreams."+u.name+".exhook.state_file cannot be written, so a restart will forget the hooks and the EMQX nodes")
+	return u.stateFile.problem.Err(problem.StateNotSaved, problem.UpstreamSubject(u.name),
+		"the state file of upstreams."+u.name+".exhook cannot be written, so a restart will forget the hooks and the EMQX nodes")
 }

@@ -42,7 +42,11 @@ Reloads and upgrades read the file chosen at startup. mqedge handles these signa
   SIGUSR2           upgrade without downtime, as with mqedge upgrade
   SIGTERM, SIGINT   graceful shutdown; a second signal exits at once
 
-To upgrade a container, start a second one with the same state_file, the same network
+Drains, blocks, hooks and gossip's endpoints are kept in $STATE_DIRECTORY. Without it, they
+are in the first writable directory of these: /var/lib/mqedge in the container image, the
+configuration file's directory, and ~/.local/state/mqedge.
+
+To upgrade a container, start a second one with the same state directory, the same network
 and at least one of the same listener addresses. The new container waits until the old
 one gets SIGUSR2 or SIGTERM, and then takes over its connections.
 

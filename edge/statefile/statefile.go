@@ -38,8 +38,8 @@ const (
 )
 
 var (
-	// ErrNoFile means that no state file is configured, so a restart forgets the records.
-	ErrNoFile = errors.New("no state_file is configured")
+	// ErrNoFile means that there is no state file, so a restart forgets the records.
+	ErrNoFile = errors.New("there is no state file")
 
 	errNotOwner = errors.New("another process owns the file during an upgrade or a shutdown; repeat the command")
 )

@@ -93,8 +93,7 @@ func (h *Host) readFiles(c *configs.Config) {
 	if c == nil {
 		return
 	}
-	if file := c.StatePath(anyConfigFile); file != "" {
-		dir := filepath.Dir(file)
+	if dir := chosenStateDirectory(c); dir != "" {
 		h.Folders[dir] = Folder{Err: unix.Access(dir, unix.W_OK|unix.X_OK)}
 	}
 	h.readExpiries(c)

@@ -4,17 +4,24 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/internal/shellword"
 )
 
-// anyConfigFile suffices for StatePath, because the state file's directory does not depend on it.
-const anyConfigFile = ""
+// chosenStateDirectory returns the directory that the operator has chosen for the commands, or "". Without a choice, mqedge finds a
+// directory that its own user can write to, which doctor's user cannot judge.
+func chosenStateDirectory(c *configs.Config) string {
+	if file := c.ExplicitStateFile(); file != "" {
+		return filepath.Dir(file)
+	}
+	return configs.StateDirectory()
+}
 
-func hasStateFile(s subject) bool { return s.config != nil && s.config.StatePath(anyConfigFile) != "" }
+func hasStateFile(s subject) bool { return s.config != nil && chosenStateDirectory(s.config) != "" }
 
 // stateFile checks the directory of the state file, because the file is replaced and not written in place.
 func stateFile(s subject) []Finding {
-	dir := filepath.Dir(s.config.StatePath(anyConfigFile))
+	dir := chosenStateDirectory(s.config)
 	err := s.host.Folders[dir].Err
 	if err == nil {
 		return nil

@@ -18,7 +18,7 @@ const candidatePollInterval = 20 * time.Millisecond
 var ErrNobodyWaits = errors.New("no other container waits to take over")
 
 var (
-	errNoDirectory = errors.New("neither state_file nor STATE_DIRECTORY is set")
+	errNoDirectory = errors.New("this process has no state directory")
 	errClosed      = errors.New("mqedge is shutting down")
 )
 
@@ -54,6 +54,13 @@ func (r *Registry) Claim(id Identity) *Waiter {
 	defer dir.unlock()
 	if w := findServing(dir, hello, r.log); w != nil {
 		return w
+	}
+	if id.FormerName != "" {
+		former := hello
+		former.Identity.StateFile = id.FormerName
+		if w := findServing(dir, former, r.log); w != nil {
+			return w
+		}
 	}
 	r.setServer(serve(dir, hello, r.log))
 	return nil

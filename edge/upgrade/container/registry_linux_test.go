@@ -41,14 +41,28 @@ func TestOnlyAProcessWithTheSameStateFileAndACommonAddressWaits(t *testing.T) {
 		id    Identity
 		waits bool
 	}{
-		"a common address":   {Identity{id.StateFile, []string{":443", ":8883"}}, true},
-		"other addresses":    {Identity{id.StateFile, []string{":7946"}}, false},
-		"another state file": {Identity{id.StateFile + "2", id.Addresses}, false},
+		"a common address":   {Identity{StateFile: id.StateFile, Addresses: []string{":443", ":8883"}}, true},
+		"other addresses":    {Identity{StateFile: id.StateFile, Addresses: []string{":7946"}}, false},
+		"another state file": {Identity{StateFile: id.StateFile + "2", Addresses: id.Addresses}, false},
 		"another directory":  {newIdentity(t), false},
-		"no state file":      {Identity{"", id.Addresses}, false},
+		"no state file":      {Identity{StateFile: "", Addresses: id.Addresses}, false},
 	} {
 		if waits := newRegistry(t).Claim(test.id) != nil; waits != test.waits {
 			t.Errorf("%s: waits is %t", name, waits)
+		}
+	}
+}
+
+func TestAContainerWaitsAlthoughTheKeyOfItsStateFileWasRemovedOrAdded(t *testing.T) {
+	for _, isRollback := range []bool{false, true} {
+		serving := newIdentity(t)
+		starting := Identity{StateFile: serving.StateFile + "2", Addresses: serving.Addresses, FormerName: filepath.Base(serving.StateFile)}
+		if isRollback {
+			serving, starting = starting, serving
+		}
+		newRegistry(t).Claim(serving)
+		if newRegistry(t).Claim(starting) == nil {
+			t.Errorf("rollback %t: the new container does not wait", isRollback)
 		}
 	}
 }
@@ -88,7 +102,9 @@ func TestWaitersStartOverWhenTheServingProcessStopsOrLeavesItsAddresses(t *testi
 			r.Close()
 			r.Configure(id) // A reload may have been under way.
 		},
-		"a reload": func(r *Registry, id Identity) { r.Configure(Identity{id.StateFile, []string{":443"}}) },
+		"a reload": func(r *Registry, id Identity) {
+			r.Configure(Identity{StateFile: id.StateFile, Addresses: []string{":443"}})
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			id, old := newIdentity(t), newRegistry(t)
