@@ -14,13 +14,11 @@ import (
 
 // useStateDirectory decides which files keep the commands, gossip's endpoints and the hooks across a restart.
 func (p *planner) useStateDirectory() (err error) {
-	settings, upgrades, log := stateSettings(p.g.config), p.upgrades, p.log
+	next, upgrades, log := p.stateDir.Assign(stateSettings(p.g.config), p.old.state), p.upgrades, p.log
 	p.g.state, err = component.Use(p.plan, component.Spec[*statedir.Assignment]{
-		Name: "state directory", Settings: p.g.loadCount, // Each reload looks again whether the problems remain.
+		Name: "state directory", Settings: next,
 		Stateless: "the directory passes on its id itself", // Why an upgrade passes nothing on.
-		Open: func(current *statedir.Assignment) (*statedir.Assignment, error) {
-			return p.stateDirectory.Assign(settings, current), nil
-		},
+		Open:      func(*statedir.Assignment) (*statedir.Assignment, error) { return next, nil },
 		Configure: func(a *statedir.Assignment) {
 			if paths := a.Paths(); len(paths) > 0 && (p.old.state == nil || !slices.Equal(paths, p.old.state.Paths())) {
 				log.Info("keeping state across restarts", "files", paths)

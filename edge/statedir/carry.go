@@ -13,8 +13,9 @@ import (
 
 // The files that `mqedge init` and the examples of commit 021041bf name. Their keys may be removed before this version has ever run.
 const (
-	formerGossip = "gossip.json"
-	formerHooks  = "exhook.json"
+	formerGossip   = "gossip.json"
+	formerHooks    = "exhook.json"
+	manualCommands = "mqedge.records" // The manual's state_file.
 	// FormerCommands has the commands of a process whose gossip.state_file is formerGossip.
 	FormerCommands = formerGossip + CommandsSuffix
 )
@@ -68,16 +69,24 @@ func formerFiles(s Settings, own Files, places []place) (found Files) {
 	}
 	name := places[0].name
 	commands := []string{name + CommandsSuffix}
+	if s.AcceptsDevices {
+		commands = append(commands, manualCommands)
+	}
 	if s.Explicit.Gossip != "" {
 		commands = append(commands, filepath.Base(s.Explicit.Gossip)+CommandsSuffix)
 	} else if s.Cluster != "" && s.AcceptsDevices { // An agent may be in the same directory, but init gives it no such files.
 		commands, found.Gossip = append(commands, FormerCommands), find(formerGossip)
 	}
 	found.Commands = find(commands...)
+	role := strings.TrimSuffix(name, filepath.Ext(name)) // For agent.yaml, init writes agent-exhook.json.
+	found.Hooks = make(map[string]string)
 	for upstream, explicit := range s.Explicit.Hooks {
-		if explicit == "" && len(s.Explicit.Hooks) == 1 {
-			role := strings.TrimSuffix(name, filepath.Ext(name)) // For agent.yaml, init writes agent-exhook.json.
-			found.Hooks = map[string]string{upstream: find(role+"-"+formerHooks, formerHooks)}
+		switch {
+		case explicit != "":
+		case len(s.Explicit.Hooks) == 1:
+			found.Hooks[upstream] = find(role+"-"+formerHooks, formerHooks)
+		default: // The example with several hook upstreams names each file after its upstream.
+			found.Hooks[upstream] = find(fileNameOf(upstream) + ".json")
 		}
 	}
 	return found

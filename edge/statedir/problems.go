@@ -20,7 +20,8 @@ func noDirectory(places []place) problem.Problem {
 		message += "; tried " + strings.Join(dirs, ", ")
 	}
 	return problem.New(problem.StateNotSaved, subject, message).
-		WithRemedy("make one of them writable and reload, or set STATE_DIRECTORY and restart; in a container, mount a volume at /var/lib/mqedge")
+		WithRemedy("make one of them writable and reload, or set STATE_DIRECTORY and restart; " +
+			"in a container, mount a volume at /var/lib/mqedge")
 }
 
 // problems returns the state that the start could not use, and the explicit files that a different process writes too.
@@ -47,7 +48,8 @@ func sharedFiles(own Files, entries []entry, isSelf func(entry) bool) (all []err
 	for _, e := range entries {
 		for _, path := range own.Paths() {
 			if e.running && !isSelf(e) && slices.Contains(e.Files.Paths(), path) {
-				message := fmt.Sprintf("the state file %s is also written by another mqedge process, which runs %s on %s", path, e.ConfigFile, e.Host)
+				message := fmt.Sprintf("the state file %s is also written by another mqedge process, which runs %s on %s",
+					path, e.ConfigFile, e.Host)
 				all = append(all, problem.New(problem.StateNotSaved, "edge state file "+path, message).
 					WithRemedy("remove the state_file key, so that each process gets its own file, and reload both"))
 			}

@@ -142,7 +142,8 @@ func TestEachUpstreamHasItsOwnFile(t *testing.T) {
 	p, long := newProcess(t), strings.Repeat("钩", 100)
 	p.Explicit.Hooks = map[string]string{"认证": "", "../a": "", "..%2Fa": "", long + "1": "", long + "2": ""}
 	r := p.start(t).keep(t, "state", 0)
-	if files := must.Value(filepath.Glob(p.beside("mqedge.yaml.hooks-*")))(t); len(files) != 5 || !strings.HasSuffix(r.Hooks["认证"], "-认证") {
+	files := must.Value(filepath.Glob(p.beside("mqedge.yaml.hooks-*")))(t)
+	if len(files) != 5 || !strings.HasSuffix(r.Hooks["认证"], "-认证") {
 		t.Errorf("the files are %q", files)
 	}
 }
@@ -205,10 +206,12 @@ func TestARestartFindsTheStateAfterAChange(t *testing.T) {
 			must.Succeed(t, os.Rename(p.ConfigFile, p.beside("edge.yaml")))
 			p.ConfigFile = p.beside("edge.yaml")
 		}},
-		"keys added":         {nothing, explicit},
-		"keys removed":       {explicit, func(p *process) { p.Explicit = Files{Hooks: map[string]string{"hooks": ""}} }},
-		"STATE_DIRECTORY":    {nothing, func(p *process) { p.Required = t.TempDir() }},
-		"a better directory": {func(p *process) { makePublic(t, p.beside("")) }, func(p *process) { must.Succeed(t, os.Chmod(p.beside(""), 0o700)) }},
+		"keys added":      {nothing, explicit},
+		"keys removed":    {explicit, func(p *process) { p.Explicit = Files{Hooks: map[string]string{"hooks": ""}} }},
+		"STATE_DIRECTORY": {nothing, func(p *process) { p.Required = t.TempDir() }},
+		"a better directory": {func(p *process) { makePublic(t, p.beside("")) }, func(p *process) {
+			must.Succeed(t, os.Chmod(p.beside(""), 0o700))
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProcess(t)
@@ -252,6 +255,15 @@ func TestTheFilesOf021041bfAreFoundWithoutTheirKeys(t *testing.T) {
 	later := p
 	later.ConfigFile, later.Listeners, later.Admin = p.beside("later.yaml"), []string{":3883"}, ""
 	later.start(t).want(t, "")
+}
+
+func TestTheFilesOfTheManualOf021041bfAreFoundWithoutTheirKeys(t *testing.T) {
+	p := newProcess(t)
+	p.Cluster, p.Explicit.Hooks = "", map[string]string{"hooks": "", "bridge": ""}
+	for _, name := range []string{"mqedge.records", "hooks.json", "bridge.json"} {
+		write(t, p.beside(name), "state")
+	}
+	p.start(t).want(t, "state")
 }
 
 func TestANewProcessContinuesARunningOneOnlyOnPurpose(t *testing.T) {
