@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // connectSix returns how many of six new clients have gone to a node.
@@ -121,7 +123,7 @@ func TestCloseDisconnectsTheClientsOfANodeOutsideItsCluster(t *testing.T) {
 		connectStrictly(t, dial(t, e.addr("mqtt")), id, plainKind.connect(id, ""))
 	}
 	c.nodes[0].SetFault(broker.NotDelivering)
-	e.awaitMetric(`mqedge_connections_closed_total{listener="mqtt",reason="outside_cluster"}`, 2)
+	e.awaitMetric(closedAsOutside, 2)
 	e.awaitActive("mqtt", 4)
 }
 
@@ -201,4 +203,67 @@ func TestDoctorFindsANodeOutsideItsCluster(t *testing.T) {
 	if out, code = doctorOf(t, config, "--root", root, "--offline"); code != 0 || strings.Contains(out, "published") || c.logins.Load() != logins {
 		t.Errorf("offline, exit code %d:\n%s", code, out)
 	}
+}
+
+const closedAsOutside = `mqedge_connections_closed_total{listener="mqtt",reason="outside_cluster"}`
+
+// longSplitPatience limits the waits for a split to last a minute.
+const longSplitPatience = 5 * time.Minute
+
+func TestLongByDefaultClientsLeaveANodeThatIsOutsideForAMinute(t *testing.T) {
+	t.Parallel()
+	c := startCheckedCluster(t)
+	e := start(t, c.config("emqx", checkLogin))
+	e.awaitVerdicts("emqx", "passes", 3)
+	e.connectSix("device", c.nodes[0])
+	began := time.Now()
+	c.nodes[0].SetFault(broker.NotDelivering)
+	e.awaitStatus("node n1", "will be moved once this has lasted a minute", "on_split")
+	within(t, longSplitPatience, func() string {
+		if closed := e.metrics()[closedAsOutside]; closed == 0 {
+			return "no client was disconnected"
+		}
+		return ""
+	})
+	if lasted := time.Since(began); lasted < time.Minute {
+		t.Errorf("a client was disconnected after %v, want at least a minute", lasted)
+	}
+	e.awaitMetric(closedAsOutside, 2)
+	e.awaitActive("mqtt", 4)
+}
+
+func TestLongTheLengthOfASplitSurvivesAnUpgradeAndAReload(t *testing.T) {
+	t.Parallel()
+	lengthOfSplitSurvives(t, mqedge)
+}
+
+func TestCompatTheLengthOfASplitSurvivesTheUpgrade(t *testing.T) {
+	t.Parallel()
+	lengthOfSplitSurvives(t, previousProgram(t))
+}
+
+// lengthOfSplitSurvives lets a split last for over a minute with `on_split: avoid`. After an upgrade, the default must act without a wait.
+func lengthOfSplitSurvives(t *testing.T, first string) {
+	c := startCheckedCluster(t)
+	// The second edge has the default, and so shows when the minute is over.
+	e, clock := startUpgradableWith(t, first, c.config("emqx", checkLogin+", on_split: avoid")), start(t, c.config("emqx", checkLogin))
+	e.awaitVerdicts("emqx", "passes", 3)
+	e.connectSix("device", c.nodes[0])
+	c.nodes[0].SetFault(broker.NotDelivering)
+	e.awaitVerdicts("emqx", "outside", 1)
+	within(t, longSplitPatience, func() string {
+		if !strings.Contains(clock.stderr.String(), "node is still outside its cluster") {
+			return "the split has not lasted a minute"
+		}
+		return ""
+	})
+	e.upgradeTo(mqedge)
+	e.awaitActive("mqtt", 6)
+	e.reload(c.config("emqx", checkLogin))
+	within(t, testwait.Patience/2, func() string { // A count that has started again would need a whole minute.
+		if closed := e.metrics()[closedAsOutside]; closed != 2 {
+			return fmt.Sprintf("%v clients were disconnected, want 2", closed)
+		}
+		return ""
+	})
 }

@@ -8,7 +8,8 @@
 //
 // The judge turns these observations into a [Verdict] for each node (judge.go). It does no I/O and reads no clock. For example, if node1
 // and node2 hear each other and node3 hears only itself, node1 and node2 are the majority, and node3 is [Outside]. A [Result] holds the
-// verdicts (result.go), and says which nodes are withheld, which means that they get no new clients (withhold.go).
+// verdicts (result.go), and says which nodes are withheld, which means that they get no new clients (withhold.go). The
+// [Policy] decides whether and when the connected clients of a node that is outside have to leave.
 //
 // If a node refuses the check's login or topic, that counts against the node only if the same account works at another node (account.go).
 // Otherwise the check's password or ACL is probably wrong.

@@ -13,6 +13,9 @@ const (
 	// maxStalledRounds is how long verdicts are kept while logins stall. A round lasts a second by default, and in a partition logins
 	// stall for EMQX's net_ticktime of 120 s.
 	maxStalledRounds = 180
+	// longSplitRounds is how long a node has to be outside before [AvoidThenClose] disconnects its clients. EMQX only delays the messages
+	// of a short split (seen for up to 47 s), and a client that leaves the node meanwhile loses them. A longer split loses them anyway.
+	longSplitRounds = 60
 	// maxNodesInReason limits the other nodes that a reason lists.
 	maxNodesInReason = 5
 )
@@ -39,6 +42,8 @@ type Judgement struct {
 	// Returned means "is presumably starting, or about to": this edge has seen it appear, go down or drop the check's connection, and
 	// it has not passed since.
 	Returned bool `json:"returned,omitempty"`
+	// OutsideRounds counts the rounds that have confirmed the verdict Outside since the node last passed or started.
+	OutsideRounds int `json:"outside_rounds,omitempty"`
 
 	lastFinding Verdict
 	streak      int // How many rounds in a row have found lastFinding.
@@ -164,9 +169,15 @@ func (n *Judgement) update(f finding) {
 	case Passes:
 		n.Heard = true
 		n.Returned = false
+		n.OutsideRounds = 0
 	case Down:
 		n.Heard = false
 		n.Returned = true
+		n.OutsideRounds = 0
+	case Outside:
+		if f.verdict == Outside { // The verdict outlasts the split by some rounds, in which no eviction must begin.
+			n.OutsideRounds++
+		}
 	}
 }
 

@@ -20,6 +20,8 @@ const (
 	Report Policy = "report" // Nothing happens to its clients.
 	Avoid  Policy = "avoid"  // It gets no new or moved clients.
 	Close  Policy = "close"  // Its clients are also disconnected.
+
+	AvoidThenClose Policy = "avoid_then_close" // Like Avoid at first, and like Close once it has been outside for a minute.
 )
 
 // reasonUntested is the reason for withholding a node that has yet to show that its messages reach the other nodes.
@@ -72,7 +74,10 @@ type Node struct {
 	serves         bool   // It would get clients without the check.
 	accountAtFault bool   // It refuses the check's MQTT account, and no other node accepts a new login with it either.
 	returned       bool   // It has appeared or restarted, and has not passed since.
+	outsideForLong bool   // It has been outside for longSplitRounds.
 }
+
+func (n Node) isWithheldAsOutside() bool { return n.Withheld && n.Verdict == Outside }
 
 func (n Node) losesMessages() bool { return n.Verdict == Outside || n.Verdict == Split }
 
@@ -90,7 +95,7 @@ func newResult(upstream string, c *Config, nodes []node, judgements map[string]*
 		serves := slices.ContainsFunc(n.addresses, func(address string) bool { return slices.Contains(serving, address) })
 		r.Nodes = append(r.Nodes, Node{
 			Name: n.name, Verdict: j.Verdict, Reason: j.Reason, Label: n.label,
-			serves: serves, accountAtFault: j.accountAtFault, returned: j.Returned,
+			serves: serves, accountAtFault: j.accountAtFault, returned: j.Returned, outsideForLong: j.OutsideRounds >= longSplitRounds,
 		})
 	}
 	if c.Policy != Report {
@@ -102,8 +107,18 @@ func newResult(upstream string, c *Config, nodes []node, judgements map[string]*
 // Outside reports whether the node of an endpoint is withheld because it is outside its cluster, and whether its clients have to leave.
 func (r *Result) Outside(node, address string) (outside, evict bool) {
 	n, _ := r.node(nameOf(node, address))
-	outside = n.Withheld && n.Verdict == Outside
-	return outside, outside && r.Policy == Close
+	return n.isWithheldAsOutside(), r.evicts(n)
+}
+
+// evicts reports whether the clients of a node have to leave. They stay nevertheless while no other node can take them.
+func (r *Result) evicts(n Node) bool {
+	isDue := r.Policy == Close || r.Policy == AvoidThenClose && n.outsideForLong
+	return n.isWithheldAsOutside() && isDue
+}
+
+// evictsLater reports whether the clients of a node will have to leave if it stays outside.
+func (r *Result) evictsLater(n Node) bool {
+	return n.isWithheldAsOutside() && r.Policy == AvoidThenClose && !n.outsideForLong
 }
 
 func (r *Result) node(name string) (Node, bool) {
@@ -152,7 +167,7 @@ func (r *Result) problem() error {
 		}
 		switch n.Verdict {
 		case Outside:
-			all = append(all, about(problem.NodeOutsideCluster, "is outside its cluster"))
+			all = append(all, about(problem.NodeOutsideCluster, "is outside its cluster").WithRemedy(r.remedyForOutside(n)))
 		case Split:
 			all = append(all, about(problem.NodeOutsideCluster, "may be outside its cluster"))
 		case Unchecked:
@@ -164,6 +179,19 @@ func (r *Result) problem() error {
 		}
 	}
 	return errors.Join(all...)
+}
+
+// remedyForOutside adds to the usual remedy how to change what happens to the clients of a node. It returns "" if there is nothing to add.
+func (r *Result) remedyForOutside(n Node) string {
+	const repair = "check `emqx ctl cluster status` and the RPC ports; "
+	switch {
+	case r.evictsLater(n):
+		return repair + "a short split only delays messages, so mqedge waits a minute before it moves the clients; " +
+			"to keep them on the node, set health.delivery.on_split to avoid, and reload"
+	case r.evicts(n):
+		return repair + "the node gets clients again once it passes the delivery check"
+	}
+	return ""
 }
 
 // remedyForUnchecked blames the node if the same login works on another one, and otherwise the login. Passing nodes do not prove that the
@@ -187,8 +215,13 @@ func (r *Result) effectOn(n Node) string {
 		return "; it still gets clients"
 	}
 	anotherServes := slices.ContainsFunc(r.Nodes, func(other Node) bool { return other.serves && !other.Withheld })
-	if !anotherServes {
+	switch {
+	case !anotherServes:
 		return "; it gets new clients because no other node is up, but no moved ones"
+	case r.evicts(n):
+		return "; it gets no new clients, and its clients are moved to the other nodes"
+	case r.evictsLater(n):
+		return "; it gets no new clients, and its clients will be moved once this has lasted a minute"
 	}
 	return "; it gets no new clients"
 }
@@ -199,6 +232,9 @@ func (r *Result) logChanges(before *Result, log *slog.Logger) {
 		was, _ := before.node(n.Name)
 		if isWorthLogging(was, n) {
 			r.logVerdict(was, n, log)
+		}
+		if before.evictsLater(was) && r.evicts(n) {
+			log.Warn("node is still outside its cluster; disconnecting its clients", "upstream", r.upstream, "node", n.Label)
 		}
 	}
 }
@@ -234,13 +270,15 @@ func (r *Result) logVerdict(was, n Node, log *slog.Logger) {
 	}
 }
 
-// changesExclusions reports whether a node has been withheld or restored since an earlier result, or is withheld with another verdict.
+// changesExclusions reports whether a node has been withheld or restored since an earlier result, is withheld with another verdict, or
+// whether the eviction of its clients begins or ends.
 func (r *Result) changesExclusions(before *Result) bool {
 	for _, n := range r.Nodes {
 		was, _ := before.node(n.Name)
 		withheldOrRestored := n.Withheld != was.Withheld
 		withheldForAnotherReason := n.Withheld && n.Verdict != was.Verdict
-		if withheldOrRestored || withheldForAnotherReason {
+		evictionChanges := r.evicts(n) != before.evicts(was)
+		if withheldOrRestored || withheldForAnotherReason || evictionChanges {
 			return true
 		}
 	}

@@ -46,7 +46,7 @@ type Endpoint struct {
 	Source        string // Where it comes from, as in the status. It is empty if no source has it any more.
 	Connections   int
 	Absent        bool // It is not in the pool any more.
-	Down          bool // Its clients must leave, because it fails a check and on_down or on_split is "close".
+	Down          bool // Its clients must leave, because it fails a check and on_down or on_split says so.
 	Failing       bool // It fails an active or a passive check, whatever that means for its clients.
 	Outside       bool // Its node is outside its cluster.
 	Unreachable   bool // A delivery check cannot connect to its node.
