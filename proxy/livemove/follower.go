@@ -2,6 +2,8 @@ package livemove
 
 import (
 	"net/netip"
+	"sync/atomic"
+	"time"
 	"unique"
 
 	"github.com/mqedge/mqedge/proxy/livemove/takeover"
@@ -22,6 +24,8 @@ type Follower struct {
 	packets Packets
 	session takeover.Session // It contains the password. It is not a pointer, because a separate allocation would take more memory.
 	opening unique.Handle[Opening]
+
+	subscribed atomic.Int64 // When the client's latest SUBSCRIBE began, in Unix nanoseconds, or 0.
 }
 
 // Opening is what an endpoint is sent before CONNECT: the PROXY header and the WebSocket request. Openings are interned to save memory. The
@@ -41,6 +45,8 @@ func (o *Opening) AppendProxyHeader(dst []byte, version byte) ([]byte, error) {
 type Saved struct {
 	Session []byte
 	Opening Opening
+
+	Subscribed int64 // As in [Follower].
 }
 
 // Follow wraps packets in a [Follower], given the CONNECT and CONNACK packets of the client's login. commonName is the name in the
@@ -65,6 +71,7 @@ func (s *Saved) Restore(packets Packets) Packets {
 	if !f.session.Restore(s.Session) {
 		return packets
 	}
+	f.subscribed.Store(s.Subscribed)
 	return f
 }
 
@@ -82,19 +89,37 @@ func Unwrap(f relay.Follower) (relay.Follower, *Follower) {
 
 // Save returns the state for an upgrade. It must not be called while the connection is being relayed.
 func (f *Follower) Save() *Saved {
-	return &Saved{Session: f.session.Save(), Opening: f.opening.Value()}
+	return &Saved{Session: f.session.Save(), Opening: f.opening.Value(), Subscribed: f.subscribed.Load()}
 }
 
 // Obstacle returns what keeps the client from moving. It may be called concurrently.
 func (f *Follower) Obstacle() takeover.Reason { return f.session.Obstacle() }
 
+// Subscribed returns when the client has sent its latest SUBSCRIBE, or zero. It may be called concurrently.
+func (f *Follower) Subscribed() time.Time {
+	if at := f.subscribed.Load(); at != 0 {
+		return time.Unix(0, at)
+	}
+	return time.Time{}
+}
+
+// noteSubscribe has to follow whatever passes the client's bytes to f.session. It reads the clock only after a SUBSCRIBE.
+func (f *Follower) noteSubscribe() {
+	if f.session.TakeSubscribed() {
+		f.subscribed.Store(time.Now().UnixNano())
+	}
+}
+
 // The methods of [Packets].
 
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) {
 	if frames, ok := f.packets.(*ws.Follower); ok {
-		return frames.ObserveClient(p, sessionObserver{&f.session})
+		messages, ok := frames.ObserveClient(p, sessionObserver{&f.session})
+		f.noteSubscribe()
+		return messages, ok
 	}
 	f.session.FromClient(p)
+	f.noteSubscribe()
 	return f.packets.FromClient(p)
 }
 

@@ -68,6 +68,7 @@ func (c movableClient) save() *savedClient {
 	packets, live := Unwrap(c.packets)
 	if live != nil {
 		s.Live = *live.Save()
+		s.Live.Subscribed = min(s.Live.Subscribed, 1) // Two followers read the clock at different times.
 	}
 	switch packets := packets.(type) {
 	case *mqtt.Follower:

@@ -30,10 +30,21 @@ const (
 	OldNodeSilent  = "old_node_silent" // The old endpoint has not responded.
 )
 
+// A takeover ends the delivery of the retained messages that follow a SUBSCRIBE, and the new node does not send the rest.
+const (
+	// RetainedTime is how long after a SUBSCRIBE a live move should wait.
+	RetainedTime = 5 * time.Second
+	// JustSubscribed is the reason of a move that has stopped before its login, because the client subscribed after the move had begun. It
+	// is no failure, and is neither counted nor shown. A move that begins within RetainedTime of a SUBSCRIBE does not stop for another one.
+	JustSubscribed = "just_subscribed"
+)
+
 // Prospect is an assessment of a client's live move: whether it would put the session at risk, and which setting would help.
 type Prospect struct {
 	// Transient is set if the client could move, but its session has expiry 0 at the endpoint, so a move may end it. See [SessionEnded].
 	Transient bool
+	// Subscribed is when a client that could move has sent its latest SUBSCRIBE, or zero. See [RetainedTime].
+	Subscribed time.Time
 	// Remedy would remove the obstacle, or give a transient session an expiry.
 	Remedy Remedy
 	// Termination is what websocket.terminate would do for the client. It is independent of Remedy: either may be enough.

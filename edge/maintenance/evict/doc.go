@@ -19,8 +19,8 @@
 //
 // If an upstream has `move: live`, then a drain, a withdrawal or a rebalance moves a client live when its turn comes. A client that cannot
 // move live is disconnected. A client that can move live is never disconnected just to keep the schedule. That client waits while logins
-// are slow (window.go), and is tried again if its move fails (failures.go). Only a withdrawal has a deadline, because its node is about to
-// stop.
+// are slow (window.go) or if it has just subscribed (postpone.go), and is tried again if its move fails (failures.go). Only a withdrawal
+// has a deadline, because its node is about to stop.
 //
 // # Pauses
 //

@@ -182,7 +182,7 @@ func (e *eviction) needsScan(now time.Time) bool {
 	return mayHaveMissedSome && sinceScan >= e.scanBackoff
 }
 
-// hasOnlyRetries reports whether all queued connections wait to retry a failed live move.
+// hasOnlyRetries reports whether all queued connections wait to retry a failed or postponed live move.
 func (e *eviction) hasOnlyRetries() bool {
 	return !slices.ContainsFunc(e.queues, func(q *queue) bool { return q.size() > len(q.retries) })
 }

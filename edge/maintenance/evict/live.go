@@ -88,6 +88,7 @@ type liveMoves struct {
 	finished            *finishedAttempts
 	window              window               // Limits the moves in flight, to protect the cluster's authentication.
 	failed              map[uint64]failure   // By the hash of the connID.
+	postponed           postponements        // The clients that have had to wait after a SUBSCRIBE.
 	movedAfterRejection map[string]time.Time // When each upstream last accepted a client that it had rejected; see recordFailure.
 	totals              map[string]LiveStats // By upstream.
 }
@@ -97,6 +98,7 @@ func newLiveMoves() liveMoves {
 		inFlight:            make(map[connID]*attempt),
 		finished:            new(finishedAttempts),
 		failed:              make(map[uint64]failure),
+		postponed:           make(postponements),
 		movedAfterRejection: make(map[string]time.Time),
 		totals:              make(map[string]LiveStats),
 	}
@@ -143,13 +145,18 @@ func (r *Reconciler) moveLive(e *eviction, q *queue, c served.Conn, info *served
 		}
 		return turnReconnect
 	}
-	transient := c.Prospect().Transient
+	prospect := c.Prospect()
+	transient := prospect.Transient
 	if why := r.whyReconnect(e, q, c, info, transient, now); why != "" {
 		r.countResult(e, from, served.MoveResult{Reason: why})
 		return turnReconnect
 	}
 	if due := r.live.failed[id.hash()].nextAttempt; now.Before(due) {
-		q.retryAt(c, due)
+		q.retryAt(retry{conn: c, due: due})
+		return turnRetryLater
+	}
+	if due, waits := r.live.postponed.postpone(e, id, prospect.Subscribed, now); waits {
+		q.retryAt(retry{conn: c, due: due, postponed: true})
 		return turnRetryLater
 	}
 	node := r.oldNodes.of(from)
@@ -293,6 +300,7 @@ func (r *Reconciler) handleClientLeft(a *attempt, now time.Time) {
 	took := now.Sub(a.began)
 	r.countResult(e, a.from, a.result)
 	r.live.window.observe(took)
+	delete(r.live.postponed, a.id)
 	if a.result.Outcome == served.Ended {
 		e.Closed++
 		return
@@ -318,7 +326,9 @@ func (r *Reconciler) handleClientStayed(a *attempt, now time.Time) {
 	}
 	moveBreaker := r.tracker.breakerOf(failedMovesFault, upstream)
 	otherQueuedClients := q.size()
-	r.live.recordFailure(a, moveBreaker, otherQueuedClients, now)
+	if hasFailed := a.result.Reason != served.JustSubscribed; hasFailed {
+		r.live.recordFailure(a, moveBreaker, otherQueuedClients, now)
+	}
 	if q.paused != "" {
 		q.pending = append(q.pending, a.conn) // It needs a newly scheduled turn.
 	} else {
@@ -340,6 +350,7 @@ func (r *Reconciler) resetMovesIfIdle(now time.Time) {
 	if someAreQueued || len(r.live.inFlight) > 0 {
 		return
 	}
+	clear(r.live.postponed)
 	maps.DeleteFunc(r.live.failed, func(_ uint64, f failure) bool { return now.After(f.nextAttempt) })
 	for id, f := range r.live.failed {
 		r.live.failed[id] = failure{outcome: f.outcome, nextAttempt: f.nextAttempt} // Everything else starts over.

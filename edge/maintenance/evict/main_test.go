@@ -22,11 +22,12 @@ type conn struct {
 	reason      string
 	rig         *rig
 
-	obstacle  string
-	transient bool
-	began     time.Time               // Of its latest live move.
-	attempts  int                     // Of live moves.
-	done      func(served.MoveResult) // Set during one.
+	obstacle   string
+	transient  bool
+	subscribed time.Time
+	began      time.Time               // Of its latest live move.
+	attempts   int                     // Of live moves.
+	done       func(served.MoveResult) // Set during one.
 }
 
 func (c *conn) Info() served.Info           { return c.info }
@@ -39,7 +40,9 @@ func (c *conn) Traits() group.Client {
 	return group.Client{ClientID: c.info.ClientID, Endpoint: c.info.Endpoint}
 }
 
-func (c *conn) Prospect() served.Prospect { return served.Prospect{Transient: c.transient} }
+func (c *conn) Prospect() served.Prospect {
+	return served.Prospect{Transient: c.transient, Subscribed: c.subscribed}
+}
 
 func (c *conn) Move(_ string, done func(served.MoveResult)) {
 	c.attempts++

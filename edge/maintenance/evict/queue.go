@@ -23,18 +23,19 @@ type queue struct {
 	retries []retry       // They wait for their next attempt. The first is due first.
 }
 
-// retry is a connection whose live move has failed.
+// retry is a connection whose live move has failed, or was postponed.
 type retry struct {
-	conn served.Conn
-	due  time.Time
+	conn      served.Conn
+	due       time.Time
+	postponed bool // Its client has just subscribed.
 }
 
 func (q *queue) size() int { return len(q.pending) + len(q.waiting) + len(q.retries) }
 
 // retryAt keeps a connection until its next attempt is due.
-func (q *queue) retryAt(c served.Conn, due time.Time) {
-	at := sort.Search(len(q.retries), func(i int) bool { return q.retries[i].due.After(due) })
-	q.retries = slices.Insert(q.retries, at, retry{c, due})
+func (q *queue) retryAt(r retry) {
+	at := sort.Search(len(q.retries), func(i int) bool { return q.retries[i].due.After(r.due) })
+	q.retries = slices.Insert(q.retries, at, r)
 }
 
 // wakeRetries moves the connections whose next attempt is due to the waiting ones.

@@ -18,14 +18,14 @@ const (
 	turnReconnect                    // It is closed, so that its client connects again.
 	turnMoving                       // Its live move has begun.
 	turnWaiting                      // Its live move begins when others have finished.
-	turnRetryLater                   // Its live move has failed, and the next attempt is not due yet.
+	turnRetryLater                   // Its live move is postponed, or has failed and the next attempt is not due yet.
 )
 
 // clientLeavesNode reports whether the client is on its way, or will be as soon as other live moves allow.
 func (t turnResult) clientLeavesNode() bool { return t != turnSkipped && t != turnRetryLater }
 
 // advanceQueue evicts the connections of a queue that are due. Each one in q.pending has its turn at a scheduled time. If it cannot leave
-// then, it waits in q.waiting for other live moves to finish, or in q.retries after a failed one.
+// then, it waits in q.waiting for other live moves to finish, or in q.retries after a failed or postponed one.
 func (r *Reconciler) advanceQueue(e *eviction, q *queue, now time.Time) {
 	if q.paused != "" {
 		q.requeueAll()

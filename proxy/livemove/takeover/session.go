@@ -26,6 +26,8 @@ type Session struct {
 	obstacle atomic.Uint32 // a Reason
 	pings    uint16        // the client's PINGREQs that have no response yet
 	level    byte
+
+	subscribed bool // The client has begun a SUBSCRIBE since the latest TakeSubscribed.
 }
 
 // transientState is the part of a Session that an idle connection does not need.
@@ -79,6 +81,13 @@ func parseConnack(packet []byte, level byte) (mqtt.Connack, mqtt.Properties, boo
 
 // Obstacle returns what keeps the client from moving, or None. An obstacle is permanent.
 func (s *Session) Obstacle() Reason { return Reason(s.obstacle.Load()) }
+
+// TakeSubscribed reports whether the client has begun to send a SUBSCRIBE since the previous call.
+func (s *Session) TakeSubscribed() bool {
+	subscribed := s.subscribed
+	s.subscribed = false
+	return subscribed
+}
 
 // Connect returns the CONNECT with which a node takes the session over, and its protocol level.
 func (s *Session) Connect() (packet []byte, level byte) { return []byte(s.connect), s.level }
@@ -171,11 +180,14 @@ func (s *Session) setObstacle(obstacle Reason) {
 	s.obstacle.CompareAndSwap(uint32(None), uint32(obstacle))
 }
 
-// notePacketStart handles the first byte of a packet. A DISCONNECT from either side rules out a move, and the client's pings are counted.
+// notePacketStart handles the first byte of a packet. A DISCONNECT from either side rules out a move, the client's pings are counted,
+// and its SUBSCRIBE is noted.
 func (s *Session) notePacketStart(dir direction, first byte) {
 	switch kind := first >> 4; {
 	case kind == disconnect:
 		s.setObstacle(Closing)
+	case kind == subscribe && dir == clientToNode:
+		s.subscribed = true
 	case kind == pingreq && dir == clientToNode:
 		s.pings++
 		if s.pings == math.MaxUint16 { // The counter is full, so the pings cannot be tracked any more.

@@ -15,6 +15,7 @@ const (
 	puback     = 4
 	pubrec     = 5
 	pubrel     = 6
+	subscribe  = 8
 	pingreq    = 12
 	pingresp   = 13
 	disconnect = 14
