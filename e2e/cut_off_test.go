@@ -18,7 +18,7 @@ func TestLongNoCommandClaimsAnEdgeThatIsCutOff(t *testing.T) {
 
 	target := " emqx " + s.plain
 	for _, line := range []string{
-		"drain --dry-run" + target, "drain --wait" + target, "enable" + target, "rebalance emqx", "rebalance emqx --cancel",
+		"drain --dry-run" + target, "drain" + target, "enable" + target, "rebalance emqx", "rebalance emqx --cancel",
 		"route mqtt next 10%", "route mqtt --force", "kick dev --for 1h", "kick --undo dev", "kick --username acme --for 1h --yes",
 	} {
 		if out := e.command(strings.Fields(line)...); strings.Contains(out, "all edges") || !strings.HasSuffix(out, "mqedge forget host-2\n") {
@@ -30,9 +30,11 @@ func TestLongNoCommandClaimsAnEdgeThatIsCutOff(t *testing.T) {
 			t.Errorf("the JSON of mqedge %s has changed:\n%s", line, out)
 		}
 	}
-	if out := e.command("drain", "--local", "emqx", s.plain); strings.Contains(out, "warning") {
+	e.begin("drain --wait"+target).wantExit(4, "host-2 is silent", "mqedge forget host-2")
+	if out := e.command("drain", "--local", "--wait", "emqx", s.plain); strings.Contains(out, "warning") {
 		t.Errorf("a local drain warns:\n%s", out)
 	}
 	e.command("forget", "host-2")
+	e.begin("drain --wait" + target).wantExit(0)
 	e.wantOutput("enable"+target, 0, "enabled on all edges")
 }

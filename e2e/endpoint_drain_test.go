@@ -82,7 +82,7 @@ func TestADrainCanKeepClientsAndBeCancelled(t *testing.T) {
 	node := startFake(t, acknowledge)
 	e := balanced(t, fmt.Sprintf("{endpoints: %s}", endpoints(node.address())))
 	kept := crowd(t, e, 10)
-	for _, args := range [][]string{{"drain", "--keep"}, {"drain", "--over", "1h"}, {"enable"}} {
+	for _, args := range [][]string{{"drain", "--keep", "--yes"}, {"drain", "--over", "1h", "--yes"}, {"enable"}} {
 		if out, errs, code := run(t, append(args, "--admin", e.admin, "emqx", node.address())...); code != 0 {
 			t.Fatalf("%s: %d %s%s", args, code, out, errs)
 		}

@@ -77,25 +77,6 @@ func TestLongDrainUnlessLastAndEnableWaitRestartHookServers(t *testing.T) {
 	}
 }
 
-func TestLongADrainOfTheLastEndpointWarnsBeforeItWaits(t *testing.T) {
-	t.Parallel()
-	s := startRollingSite(t)
-	for _, name := range []string{"n2", "n3"} {
-		j := s.first.begin("drain --wait " + name)
-		j.wantExit(0)
-		if strings.Contains(j.output(), "warning") {
-			t.Errorf("draining %s warns although n1 is left", name)
-		}
-	}
-	devices := s.crowd()
-	j := s.first.begin("drain n1 --wait --over 1h")
-	j.awaitLine("warning", "last endpoint", "emqx")
-	for _, d := range devices {
-		d.Close()
-	}
-	j.wantExit(0)
-}
-
 func TestLongEnableWaitDoesNotTrustAProbeFromBeforeTheStop(t *testing.T) {
 	t.Parallel()
 	s := newRollingSite(t)

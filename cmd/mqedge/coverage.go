@@ -18,7 +18,8 @@ import (
 // coverageWarnings name the edges that a shared command has missed. A shared command, such as a drain, spreads to the other
 // edges by gossip, and must not print "on all edges" if one is cut off.
 //
-// The exit code and the JSON do not change, because scripts must keep working while a crashed edge stays unreachable.
+// The warnings change neither the exit code nor the JSON, because scripts must keep working while a crashed edge stays unreachable. Only
+// `drain --wait` fails then, because its success tells the operator to stop a node.
 type coverageWarnings struct {
 	warnings []string
 }
@@ -28,6 +29,24 @@ func (v *coverageWarnings) collect(ctx context.Context, c *admin.Client) {
 	if s, err := c.Status(ctx); err == nil && s.Drains.On == maintenance.AllEdges {
 		v.warnings = warningsFor(s)
 	}
+}
+
+// updateAfterWait collects the warnings again, because an edge may have returned or been forgotten during `drain --wait`. It omits the
+// edges that the wait has reported as silent.
+func (v *coverageWarnings) updateAfterWait(ctx context.Context, c *admin.Client, result maintenance.Summary) {
+	if len(v.warnings) == 0 {
+		return
+	}
+	s, err := c.Status(ctx)
+	if err != nil {
+		return
+	}
+	silent := result.Hosts[maintenance.Silent]
+	if len(silent) > 0 {
+		s.Attention = nil // That this edge is alone adds nothing.
+	}
+	s.Drains.Unreachable = slices.DeleteFunc(s.Drains.Unreachable, func(host string) bool { return slices.Contains(silent, host) })
+	v.warnings = warningsFor(s)
 }
 
 // actualScope corrects the text in [maintenance.Outcome].On: "all edges" becomes "only some edges" if the command has missed an edge.

@@ -111,21 +111,19 @@ func TestADryRunDrainsNothing(t *testing.T) {
 	}
 }
 
-func TestInAScriptADrainOfTheLastEndpointWarnsOnce(t *testing.T) {
-	for _, test := range []struct {
-		line        string
-		connections int
-		code        int
-	}{{"drain node2", 1, 0}, {"drain --host node2 --wait", 0, 0}, {"drain node2 --wait --timeout 1ms", 1, exitTimeout}} {
+func TestInAScriptADrainOfTheLastEndpointNeedsYes(t *testing.T) {
+	for _, line := range []string{"drain node2", "drain --host node2", "drain node2 --local", "drain node2 --force", "drain node2 --keep"} {
 		s := admintest.Busy()
-		s.Emptied, s.Unsaved = []string{"emqx"}, "set state_file"
-		s.Progress.Edges = []maintenance.EdgeProgress{{State: maintenance.Complete, Connections: test.connections, Stranded: 3}}
-		var out, errs strings.Builder
-		code := command(t, s, test.line, strings.NewReader("no\n"), &out, &errs)
-		const warning = "warning: this was the last endpoint of emqx"
-		warnsOnce := strings.Count(errs.String(), warning) == 1 && !strings.Contains(out.String(), "warning")
-		if code != test.code || len(s.Calls()) != 1 || !warnsOnce {
-			t.Errorf("%s: exit code %d, calls %q, output:\n%s\nstandard error:\n%s", test.line, code, s.Calls(), &out, &errs)
+		s.Emptied = []string{"emqx"}
+		var errs strings.Builder
+		code := command(t, s, line, strings.NewReader("yes\n"), io.Discard, &errs)
+		if code != 1 || len(s.Calls()) > 0 || !strings.Contains(errs.String(), "--yes") {
+			t.Errorf("%s: exit code %d, calls %q, want a refusal that names --yes: %s", line, code, s.Calls(), &errs)
+		}
+		for _, accepted := range []string{line + " --yes", line} { // The second one repeats a drain that is in force.
+			if code := command(t, s, accepted, nil, io.Discard, &errs); code != 0 {
+				t.Errorf("%s: exit code %d, want 0: %s", accepted, code, &errs)
+			}
 		}
 	}
 }

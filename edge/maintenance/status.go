@@ -102,8 +102,8 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 // unreachedEdges returns the hosts for [Drains].Unreachable and Independent.
 func unreachedEdges(peers []peer, ownHasMQTTClients bool) (unreachable, notSharing []string) {
 	for _, p := range peers {
-		if ownHasMQTTClients && p.hooksOnly {
-			continue // This edge's commands concern MQTT clients, and p only balances hook calls.
+		if !p.servesSameKind(ownHasMQTTClients) {
+			continue
 		}
 		switch {
 		case p.isUnreachableEdge():

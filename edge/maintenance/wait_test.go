@@ -26,13 +26,13 @@ func TestAWaitDoesNotSucceedBecauseAbsentClientsAreNoLongerReported(t *testing.T
 	}
 }
 
-func TestADeadEdgeCountsOnlyIfItDiedDuringTheWaitBeforeItWasEmpty(t *testing.T) {
+func TestADeadEdgeFailsAWaitUnlessItHasReportedThatItIsEmpty(t *testing.T) {
 	own := EdgeProgress{"edge-1", Report{State: Complete, Connections: 1}}
 	for name, c := range map[string]struct {
 		before []EdgeProgress
 		want   WaitResult
 	}{
-		"it was dead before": {[]EdgeProgress{own}, Done},
+		"it was dead before": {[]EdgeProgress{own}, Unreported},
 		"it was empty":       {[]EdgeProgress{own, {"edge-2", Report{State: Complete, Member: "two"}}}, Done},
 		"it had connections": {[]EdgeProgress{own, {"edge-2", Report{State: Complete, Member: "two", Connections: 1}}}, Unreported},
 		"it was silent":      {[]EdgeProgress{own, {"edge-2", Report{State: Silent, Member: "two"}}}, Unreported},
@@ -40,7 +40,9 @@ func TestADeadEdgeCountsOnlyIfItDiedDuringTheWaitBeforeItWasEmpty(t *testing.T) 
 		var w Wait
 		now := time.Unix(1_800_000_000, 0)
 		w.Judge(w.Complete(Progress{Edges: c.before}), now)
-		later := w.Complete(Progress{Edges: []EdgeProgress{{"edge-1", Report{State: Complete}}}, Dead: []string{"two"}})
+		later := w.Complete(Progress{
+			Edges: []EdgeProgress{{"edge-1", Report{State: Complete}}}, Dead: []string{"two"}, Unreachable: []UnreachableEdge{{"edge-2", "two"}},
+		})
 		w.Judge(later, now)
 		if got := w.Judge(later, now.Add(maxSilence)); got != c.want {
 			t.Errorf("%s: verdict %v, want %v", name, got, c.want)

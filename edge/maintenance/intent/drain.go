@@ -28,6 +28,18 @@ type How struct {
 	Keep  bool           // Clients stay connected.
 	Force bool           // Clients are disconnected even if they have nowhere to go.
 	Local bool           // The command applies only to this edge.
+
+	// UnlessEmpty makes a drain fail with an [EmptiesError] if it would leave an upstream without an endpoint. A drain that is already in
+	// force may still be repeated.
+	UnlessEmpty bool
+}
+
+// EmptiesError is the refusal of a drain that would leave these upstreams without an endpoint.
+type EmptiesError struct{ Upstreams []string }
+
+func (e EmptiesError) Error() string {
+	return "nothing was drained, because no endpoint would be left in " + strings.Join(e.Upstreams, ", ") +
+		", and clients would be refused; enable another endpoint first, or add --yes to drain anyway"
 }
 
 // OverOr returns the time of the eviction, which is the configured one unless the command has its own.
@@ -50,6 +62,10 @@ type Command struct {
 func (b *Book) Drain(t Target, how How) (Command, error) {
 	s := b.Desired()
 	c := Command{Target: t, Local: b.isLocal(how.Local)}
+	how.Local = c.Local
+	if refused := s.newlyEmptiedBy(t, how); how.UnlessEmpty && len(refused) > 0 {
+		return c, EmptiesError{refused}
+	}
 	// Progress is reported by address. Each edge itself skips an endpoint that has only taken that address; see [Drains.ForAnother].
 	c.Target.GoneName = ""
 	value := drainValue{Keep: how.Keep, Force: how.Force, pin: pin{c.Local}}
@@ -76,7 +92,7 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 			return c, withRemedy(err, "drain", c.Local)
 		}
 	}
-	emptied := s.EmptiedBy(t)
+	emptied := s.KnowinglyEmptiedBy(t, how)
 	for _, e := range s.Drains.endpointsToRecord(t, endpoints, c.Local) {
 		endpointValue := value
 		// Evictions pause while clients have nowhere to go, unless the operator knowingly empties the upstream.

@@ -115,6 +115,29 @@ func (s *State) EmptiedBy(t Target) []string {
 	return s.emptied(func(e EndpointState) bool { return isTargeted(e.Subject()) })
 }
 
+// KnowinglyEmptiedBy returns those upstreams of [State.EmptiedBy] whose clients the operator has agreed to leave without an endpoint,
+// now or with an earlier command. Repeating a paused drain is no such agreement.
+func (s *State) KnowinglyEmptiedBy(t Target, how How) []string {
+	lacksAgreement := func(upstream string) bool { return how.UnlessEmpty && !slices.Contains(s.Emptied, upstream) }
+	return slices.DeleteFunc(s.EmptiedBy(t), lacksAgreement)
+}
+
+// newlyEmptiedBy is like [State.EmptiedBy], but ignores the endpoints for which the command only repeats a drain that is in force.
+func (s *State) newlyEmptiedBy(t Target, how How) []string {
+	isTargeted := s.Drains.Means(t)
+	return s.emptied(func(e EndpointState) bool { return isTargeted(e.Subject()) && !e.Drain.covers(how) })
+}
+
+// covers reports whether d, which may be nil, already concerns all the clients and edges that a command would.
+func (d *Drain) covers(how How) bool {
+	if d == nil {
+		return false
+	}
+	beginsEviction := d.Keep && !how.Keep
+	reachesMoreEdges := d.record.Pinned && !how.Local
+	return !beginsEviction && !reachesMoreEdges
+}
+
 // emptied returns the upstreams of the configuration that have a selected endpoint, and no endpoint left besides the selected and the
 // drained ones.
 func (s *State) emptied(selected func(EndpointState) bool) (upstreams []string) {
