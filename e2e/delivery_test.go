@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -259,7 +260,8 @@ func lengthOfSplitSurvives(t *testing.T, first string) {
 	})
 	e.upgradeTo(mqedge)
 	e.awaitActive("mqtt", 6)
-	e.reload(c.config("emqx", checkLogin))
+	e.configure(c.config("emqx", checkLogin))
+	e.kill(syscall.SIGHUP)
 	within(t, testwait.Patience/2, func() string { // A count that has started again would need a whole minute.
 		if closed := e.metrics()[closedAsOutside]; closed != 2 {
 			return fmt.Sprintf("%v clients were disconnected, want 2", closed)
