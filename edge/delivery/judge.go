@@ -13,8 +13,9 @@ const (
 	// maxStalledRounds is how long verdicts are kept while logins stall. A round lasts a second by default, and in a partition logins
 	// stall for EMQX's net_ticktime of 120 s.
 	maxStalledRounds = 180
-	// longSplitRounds is how long a node has to be outside before [AvoidThenClose] disconnects its clients. EMQX only delays the messages
-	// of a short split (seen for up to 47 s), and a client that leaves the node meanwhile loses them. A longer split loses them anyway.
+	// longSplitRounds is how long a node has to be outside before [AvoidThenClose] disconnects its clients. Messages for them wait in
+	// the buffers of EMQX's RPC connections, so a short split often only delays them, and a client that leaves the node loses them. A long
+	// split delays them by minutes, or loses them all once a buffer is full.
 	longSplitRounds = 60
 	// maxNodesInReason limits the other nodes that a reason lists.
 	maxNodesInReason = 5

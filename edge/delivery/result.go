@@ -186,7 +186,7 @@ func (r *Result) remedyForOutside(n Node) string {
 	const repair = "check `emqx ctl cluster status` and the RPC ports; "
 	switch {
 	case r.evictsLater(n):
-		return repair + "a short split only delays messages, so mqedge waits a minute before it moves the clients; " +
+		return repair + "a short split often only delays messages, so mqedge waits a minute before it moves the clients; " +
 			"to keep them on the node, set health.delivery.on_split to avoid, and reload"
 	case r.evicts(n):
 		return repair + "the node gets clients again once it passes the delivery check"
