@@ -28,6 +28,39 @@ func sourceAddresses(r *rig) {
 	}
 }
 
+// remoteIsNotLocalhost checks that a broker on this host does not see a remote client as 127.0.0.1, whereas other services still do.
+func remoteIsNotLocalhost(r *rig) {
+	remote := "127.0.0.2" // Another mqedge on this host passes on its remote clients from there.
+	if r.way == viaBalancer {
+		remote = "198.51.100.7"
+	}
+	s, want := setup{}, "127.0.0.2"
+	switch {
+	case r.requests:
+		want = "127.0.0.1"
+	case r.key == "tcp": // The check shows that the endpoint is a broker.
+		s.upstream = "health: {active: {type: mqtt, timeout: 20s, fall: 100}}"
+	}
+	r.start(s)
+	clientsFrom := func(source string) (n int) {
+		for _, seen := range r.app.sightings() {
+			if seen.source == source {
+				n++
+			}
+		}
+		return n
+	}
+	r.awaitServed(alice, reply)
+	if n := clientsFrom("127.0.0.2"); n != 0 {
+		r.t.Errorf("%d local clients or health checks came from 127.0.0.2", n)
+	}
+	before := clientsFrom(want)
+	r.mustServe(remote, reply)
+	if clientsFrom(want) == before {
+		r.t.Errorf("the remote client did not come from %s: %v", want, r.app.sightings())
+	}
+}
+
 // dnsOutage runs on a host of its own, whose name server stops knowing the name of the endpoint.
 func dnsOutage(r *rig) {
 	r.host = newInternet(r.t, r.name+"-"+string(r.way), 1).hosts[0]

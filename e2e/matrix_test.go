@@ -66,6 +66,7 @@ func promises() []promise {
 		{"access log", accessLogLines, "mqtt mqtt_ws terminated tcp grpc http1 http2", nil},
 		{"refused", refusedList, "mqtt mqtt_ws terminated tcp grpc http1 http2", nil},
 		{"Go's record layer", goRecordLayer, "mqtt mqtt_ws terminated tcp grpc http1 http2", nil},
+		{"remote is not localhost", remoteIsNotLocalhost, "mqtt mqtt_ws terminated tcp grpc http1 http2", nil},
 	}
 }
 

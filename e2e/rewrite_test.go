@@ -138,6 +138,10 @@ upstreams:
 	} {
 		_, err := io.WriteString(dial(t, e.addr("all")), request)
 		must.Succeed(t, err)
+		want := want
+		if protocol == "mqtt_ws" { // With its X-Real-IP, the request looks like that of a tunnel's client.
+			want = "[127.0.0.2] [] [] [route] [kept]"
+		}
 		if got := awaitValue(t, "the request", seen); got != want {
 			t.Errorf("%s: the endpoint got %s, want %s", protocol, got, want)
 		}

@@ -82,8 +82,8 @@ func TestSloppyWebSocketClientsAreServedWithoutEscapingTheRules(t *testing.T) {
 	for _, listener := range []string{"mqtt_ws", "terminate", "auto", "http"} {
 		for name, client := range sloppyClients() {
 			t.Run(listener+"/"+name, func(t *testing.T) {
-				if got := client.login(t, e.addr(listener), "open.example"); got != "127.0.0.1" {
-					t.Errorf("the endpoint takes the client for %q, want its real address", got)
+				if got := client.login(t, e.addr(listener), "open.example"); got != "127.0.0.2" {
+					t.Errorf("the endpoint takes the client for %q, want the address for the clients of a local proxy", got)
 				}
 				if got := client.login(t, e.addr(listener), "closed.example"); got != "" {
 					t.Errorf("the endpoint has served %q, although a route refuses the client", got)

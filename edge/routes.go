@@ -100,6 +100,11 @@ func refusesAllRequests(c *configs.Route) bool {
 // upstreamRoute returns how clients of a listener get to an upstream. protocol is what the endpoints speak.
 func (g *generation) upstreamRoute(l *configs.Listener, upstream, protocol string) *proxy.Route {
 	r := g.upstreams[upstream].route
+	if g.config.PassesMQTT(l, upstream, g.served) {
+		toBrokers := *r
+		toBrokers.PassesMQTT = true
+		return &toBrokers
+	}
 	if l.Protocol != string(proxy.Auto) {
 		return r
 	}

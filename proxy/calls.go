@@ -70,7 +70,7 @@ func (g *callGate) HeaderTooLarge(authority, path string) {
 // decide admits or refuses a call. It may also close the connection if the current settings need a new TLS handshake.
 func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission {
 	fields := h.Forwarded()
-	request := &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()}
+	request := &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path(), CannotCarryMQTT: true}
 	d, releaseIPSlot, refused := g.conn.listener.decideRequest(s, &g.peerInfo, request)
 	closeReason := g.reasonForNewHandshake(s, &d.Client, refused)
 	forcesReconnect := closeReason != "" && g.mayForceReconnect(h.Path(), refused)

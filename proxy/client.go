@@ -155,6 +155,16 @@ func (c *client) realAddr() netip.AddrPort {
 	return c.peer()
 }
 
+// remote reports whether the client is not on this host. It is false before the access decision.
+func (c *client) remote() bool { return c.connect.flags&isRemote != 0 }
+
+func (c *client) setRemote(remote bool) {
+	c.connect.flags &^= isRemote
+	if remote {
+		c.connect.flags |= isRemote
+	}
+}
+
 func (c *client) commonName() string {
 	if r := c.extra.reported; r != nil {
 		return r.commonName
@@ -269,6 +279,7 @@ type packedConnect struct {
 const (
 	cleanStart = 1 << iota
 	assignedID // the endpoint chose the client id in its CONNACK
+	isRemote   // see [access.Client.Remote]; it is kept here because a field would enlarge the client
 )
 
 // longOrUnknownExpiry replaces a session expiry that is unknown, or above the 18 hours that fit into 16 bits. Nothing waits that long for a

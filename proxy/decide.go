@@ -38,6 +38,7 @@ func (s *setup) decide(r *access.Request) error {
 	if d.Host != "" || d.Path != "" {
 		s.client.editExtra().request = &routedRequest{d.Host, d.Path}
 	}
+	s.client.setRemote(d.Client.Remote())
 	s.decision, s.login = d, d.Upstream().newLogin(&s.client)
 	// As the Caller, s.pending lets a close cancel the login.
 	s.login.Caller, s.login.Timeout, s.login.OneEndpoint = s.pending, d.Upstream().ConnackTimeout, s.settings.OneEndpoint

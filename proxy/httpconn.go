@@ -162,6 +162,7 @@ func (s successor) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Dura
 }
 
 func requestOf(p Protocol, r *http.Request) *access.Request {
-	fields := &forwarded.Fields{XForwardedFor: r.Header[forwarded.For], Forwarded: r.Header["Forwarded"]}
-	return &access.Request{Protocol: string(p), Forwarded: fields, Host: r.Host, Target: web.Target(r)}
+	upgrades := r.Header["Upgrade"] != nil // Whatever its subprotocols say, a broker may accept it.
+	fields := forwarded.FieldsOf(r.Header)
+	return &access.Request{Protocol: string(p), Forwarded: fields, Host: r.Host, Target: web.Target(r), CannotCarryMQTT: !upgrades}
 }

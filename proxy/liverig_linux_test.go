@@ -71,6 +71,7 @@ type liveRig struct {
 	addrs     []string
 	connected chan *net.TCPConn // by either node
 	client    net.Conn
+	header    http.Header // of the client's request for a WebSocket
 	old       *node
 	results   chan served.MoveResult
 }
@@ -79,6 +80,7 @@ type liveRig struct {
 type node struct {
 	net.Conn
 	addr    string
+	sees    string // the client's IP address as EMQX takes it: from the PROXY header, else from X-Forwarded-For, else from the socket
 	opening string // the PROXY header, and the request for a WebSocket without its key
 	connect []byte
 }
@@ -92,6 +94,7 @@ func newLiveRig(t *testing.T, tr liveTransport) *liveRig {
 // prepareLiveRig starts the nodes. The caller passes a listener for them to use.
 func prepareLiveRig(t *testing.T, tr liveTransport) *liveRig {
 	l := &liveRig{liveTransport: tr, t: t, settings: settings(MQTT), connected: make(chan *net.TCPConn, 4), results: make(chan served.MoveResult, 1)}
+	l.header = http.Header{"Cookie": {"token=1"}}
 	s := l.settings
 	s.Route.MoveLive, s.Route.Dialer.Proxy, s.Route.Dialer.Sources = true, 2, sourcesOf(100, "127.0.0.1")
 	if tr.webSocket {
@@ -137,7 +140,7 @@ func (l *liveRig) dialClient() {
 		l.client = tlsClient(t, l.client, config)
 	}
 	if l.webSocket {
-		l.client = &messageConn{Conn: l.client, ws: forwardedClient(t, l.client, http.Header{"Cookie": {"token=1"}})}
+		l.client = &messageConn{Conn: l.client, ws: forwardedClient(t, l.client, l.header)}
 	}
 }
 
@@ -154,10 +157,14 @@ func (l *liveRig) accept() *node {
 		return tcp != nil
 	})
 	tcp.SetDeadline(time.Now().Add(testTimeout))
-	header, rest := receiveHeader(t, tcp)
-	raw, err := header.Format()
-	must.Succeed(t, err)
-	n := &node{Conn: buffered{tcp, rest}, addr: tcp.LocalAddr().String(), opening: string(raw)}
+	n := &node{Conn: tcp, addr: tcp.LocalAddr().String(), sees: tcp.RemoteAddr().(*net.TCPAddr).IP.String()}
+	sendsHeader := l.settings.Route.Dialer.Proxy != 0
+	if sendsHeader {
+		header, rest := receiveHeader(t, tcp)
+		raw, err := header.Format()
+		must.Succeed(t, err)
+		n.Conn, n.opening, n.sees = buffered{tcp, rest}, string(raw), header.SourceAddr.(*net.TCPAddr).IP.String()
+	}
 	if l.version != 0 {
 		config := serverTLS(t)
 		config.MaxVersion = l.version
@@ -172,6 +179,9 @@ func (l *liveRig) accept() *node {
 		must.Succeed(t, err)
 		tcp.SetDeadline(time.Now().Add(testTimeout))
 		request.Header.Del("Sec-WebSocket-Key")
+		if !sendsHeader {
+			n.sees = request.Header.Get("X-Forwarded-For")
+		}
 		n.Conn, n.opening = &messageConn{Conn: n.Conn, ws: c}, fmt.Sprint(n.opening, request.Host, request.URL, request.Header)
 	}
 	return n
@@ -240,6 +250,9 @@ func (l *liveRig) completeMove(next *node) {
 	send(l.t, next, pingresp)
 	if r := l.wantResult(served.Moved, ""); r.Endpoint != next.addr || r.Pause <= 0 || next.addr == l.old.addr {
 		l.t.Errorf("%+v, after a move from %s to %s", r, l.old.addr, next.addr)
+	}
+	if next.sees != l.old.sees {
+		l.t.Errorf("the new node sees the client at %s, the old one at %s", next.sees, l.old.sees)
 	}
 	if next.opening != l.old.opening {
 		l.t.Errorf("the new node got %q, the old one %q", next.opening, l.old.opening)

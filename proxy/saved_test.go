@@ -50,7 +50,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 		endpoint: linkTo(&reach.Endpoint{Lease: lease, Source: use, ConnectTime: 8 * time.Microsecond, Sent: 9},
 			[]accesslog.Attempt{{Addr: "10.0.0.8:1883", ConnectTime: time.Second, Failed: true}}),
 	}
-	c.client.connect.flags |= assignedID
+	c.client.connect.flags |= assignedID | isRemote
 	x := c.client.extra
 	for name, v := range map[string]reflect.Value{
 		"client": reflect.ValueOf(c.client), "connect": reflect.ValueOf(c.client.connect), "extra": reflect.ValueOf(*x),

@@ -45,6 +45,7 @@ type Route struct {
 	Requests       *web.Upstream      // for HTTP, which uses no other field; may be nil with RedirectHTTPS
 	Upstream       Upstream           // for MQTT, MQTTOverWebSocket and TCP
 	Dialer         dial.Dialer        // how the endpoints of Upstream are reached
+	PassesMQTT     bool               // for TCP: the clients are known to speak MQTT
 	WebSocketPort  int                // with Auto: the endpoints' port for MQTTOverWebSocket; 0 = the port in their address
 	ConnackTimeout time.Duration      // for the response to CONNECT; it also limits how long further endpoints are tried
 	MaxConnackWait time.Duration      // how far a new client's wait may be extended, for example if all endpoints are slow
@@ -61,8 +62,18 @@ func (r *Route) servesMQTTOrTCP() bool { return r != nil && r.Upstream != nil }
 func (r *Route) newLogin(c *client) reach.Login {
 	return reach.Login{
 		Upstream: r.Upstream, Search: balancer.Search{Key: c.hashKey(r.HashKey), Tries: r.Tries}, Dialer: &r.Dialer,
-		From: c.realAddr(), WebSocketPort: r.WebSocketPort, ClientKey: c.idHash(),
+		Origin: r.originOf(c), From: access.AddrForEndpoint(c.realAddr(), c.remote()), WebSocketPort: r.WebSocketPort, ClientKey: c.idHash(),
 	}
+}
+
+func (r *Route) originOf(c *client) dial.Origin {
+	switch {
+	case !c.remote():
+		return dial.Local
+	case c.protocol().mqtt() || r.PassesMQTT:
+		return dial.RemoteMQTT
+	}
+	return dial.RemoteOpaque
 }
 
 // The types of package access, for this package's [Route].

@@ -20,12 +20,15 @@ type Peer struct {
 	offloaded  bool               // connInfo.TLS comes from a load balancer
 	serverName string             // the SNI, with TLS passthrough
 
+	remoteSocket bool // The socket's peer is on another host, whatever its PROXY header says.
+
 	identityErr error // why its verified certificate has no identity; nil if it has one, or if there is no certificate
 }
 
 // NewPeer returns the peer of a socket.
 func NewPeer(s Socket) Peer {
-	return Peer{connInfo: proxyheader.Header{Source: unmap(s.Peer())}, socket: s}
+	source := unmap(s.Peer())
+	return Peer{connInfo: proxyheader.Header{Source: source}, socket: s, remoteSocket: !IsLocal(source.Addr())}
 }
 
 // Addr returns the address in the PROXY header, or else that of the socket's peer.
@@ -84,12 +87,16 @@ type SavedPeer struct {
 	Header     proxyheader.Header
 	Offloaded  bool
 	ServerName string
+
+	RemoteSocket bool
 }
 
 // Save returns the peer, which must be detached.
-func (p *Peer) Save() SavedPeer { return SavedPeer{p.connInfo, p.offloaded, p.serverName} }
+func (p *Peer) Save() SavedPeer {
+	return SavedPeer{p.connInfo, p.offloaded, p.serverName, p.remoteSocket}
+}
 
 // Restore returns the peer that was saved.
 func (s SavedPeer) Restore() Peer {
-	return Peer{connInfo: s.Header, offloaded: s.Offloaded, serverName: s.ServerName}
+	return Peer{connInfo: s.Header, offloaded: s.Offloaded, serverName: s.ServerName, remoteSocket: s.RemoteSocket}
 }

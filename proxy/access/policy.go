@@ -57,6 +57,7 @@ type Request struct {
 	Host               string // as received, with its port
 	Target             string // path and query, as received
 	ClientID, Username string
+	CannotCarryMQTT    bool // It is a gRPC call, or an HTTP request that asks for no WebSocket.
 
 	// BeforeConnect asks for a prediction of the route, because the client's CONNECT has not arrived yet. Such a decision must not be used
 	// to admit the client. The unknown client id and user name count as empty.
@@ -90,6 +91,7 @@ func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 	if d.Client, err = p.Identify(peer, r.Forwarded); err != nil {
 		return d, err
 	}
+	d.Client.remote = d.Client.isRemote(r)
 	if err := p.checkIdentity(&d.Client, r); err != nil {
 		return d, err
 	}

@@ -158,7 +158,7 @@ func (c *Client) variable(v forwarded.Variable, r *Request) string {
 	peer := c.peer
 	switch v {
 	case forwarded.RemoteAddr:
-		return c.Addr().Addr().WithZone("").String()
+		return c.AddrForEndpoint().Addr().WithZone("").String()
 	case forwarded.RemotePort:
 		if port := c.Addr().Port(); port != 0 { // Load balancers rarely forward the port.
 			return strconv.Itoa(int(port))

@@ -175,6 +175,9 @@ func (d *Dialer) connectAddress(dial dialFunc, to netip.AddrPort, deadline time.
 			}
 		}
 		o.Source = source.Source()
+		if !o.Source.IsValid() && d.avoidsLocalhost(to) {
+			return connectAsRemote(dial, to, o)
+		}
 		tcp, err := dial(to, o)
 		if err == nil {
 			return Conn{Conn: tcp, tcp: tcp, source: source}, nil

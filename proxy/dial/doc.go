@@ -2,7 +2,7 @@
 // the upstream's [Dialer], so a check connects in the same way as a client. Start reading at dialer.go.
 //
 // A Dialer resolves the endpoint's host name, tries each of its addresses, chooses a source address, sets the TCP options, sends the PROXY
-// header and performs the TLS handshake. One timeout covers all of these steps.
+// header and performs the TLS handshake. One timeout covers all of these steps. [Origin] says when the source address is 127.0.0.2.
 //
 // [Outcome] decides whether an error counts against the endpoint. For example, a refused connection counts, whereas a lack of source ports
 // on this host does not. [Dialer.Watched] ends an attempt early if the endpoint does not respond at all.

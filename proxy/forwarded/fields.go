@@ -14,15 +14,35 @@ const (
 )
 
 // Fields are the values of the fields that name a client, in the order of the request.
-type Fields struct{ XForwardedFor, Forwarded []string }
+type Fields struct {
+	XForwardedFor, Forwarded []string
 
-// Add adds a field of a request if it is X-Forwarded-For or Forwarded.
+	hasReserved bool // The request has another field that only proxies write, such as X-Real-IP.
+}
+
+// FieldsOf returns the fields of a request's header, in the form of net/http.
+func FieldsOf(header map[string][]string) *Fields {
+	f := new(Fields)
+	for name, values := range header {
+		for _, value := range values {
+			f.Add(name, value)
+		}
+	}
+	return f
+}
+
+// ShowProxy reports whether the request has any field that shows that it has passed a proxy.
+func (f Fields) ShowProxy() bool { return f.hasReserved || len(f.XForwardedFor)+len(f.Forwarded) > 0 }
+
+// Add takes note of a field of a request. It keeps the value only of X-Forwarded-For and Forwarded.
 func (f *Fields) Add(name, value string) {
 	switch {
 	case strings.EqualFold(name, For):
 		f.XForwardedFor = append(f.XForwardedFor, value)
 	case strings.EqualFold(name, "Forwarded"):
 		f.Forwarded = append(f.Forwarded, value)
+	case Reserved(name):
+		f.hasReserved = true
 	}
 }
 

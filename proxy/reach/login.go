@@ -62,6 +62,7 @@ type Login struct {
 	Upstream balancer.Picker
 	Search   balancer.Search
 	Dialer   *dial.Dialer
+	Origin   dial.Origin
 	Header   []byte // The PROXY header, if any. Run may append to it, to send it in one write with the next bytes.
 
 	Timeout     time.Duration // How long each endpoint may take to respond. It also limits retries; see retryGrace.
@@ -69,7 +70,7 @@ type Login struct {
 	OneEndpoint bool          // Once any bytes were sent to an endpoint, no other is tried.
 
 	Upgrade       Upgrade        // nil without WebSocket
-	From          netip.AddrPort // The client's address.
+	From          netip.AddrPort // The client's address, as endpoints are told it.
 	WebSocketPort int            // 0 means the port in the endpoint's address.
 
 	// These are for MQTT. Without Connect they are not used, and Run succeeds as soon as an endpoint has accepted the connection.
@@ -90,9 +91,9 @@ type Login struct {
 	failed         []accesslog.Attempt
 	authenticating bool // The client has received an AUTH packet, so no other endpoint can serve it.
 
-	// These make a dial give up early on an unanswered SYN. As local variables, they would be allocated for every connection.
-	watchedDialer dial.Dialer
-	synWatch      balancer.Watch
+	// As local variables, these would be allocated for every connection.
+	attemptDialer dial.Dialer    // Dialer for this client's Origin.
+	synWatch      balancer.Watch // It makes a dial give up early on an unanswered SYN.
 }
 
 // Endpoint is a connection to an endpoint that has accepted a client. Its owner ends the lease and releases the source port.
@@ -210,8 +211,8 @@ func (l *Login) logIn(connect []byte, level byte) (Response, error) {
 	a.connect = connect
 	a.level = level
 	l.synWatch = l.Search.Watch(&a.lease)
-	l.watchedDialer = l.Dialer.Watched(&l.synWatch)
-	if err := l.connect(&l.watchedDialer, addr); err != nil {
+	l.attemptDialer = l.Dialer.Watched(&l.synWatch)
+	if err := l.connect(&l.attemptDialer, addr); err != nil {
 		return Response{}, err
 	}
 	a.lease.Established(a.connectTime)
@@ -242,7 +243,8 @@ func (l *Login) connect(d *dial.Dialer, addr string) error {
 	a := &l.current
 	start := time.Now()
 	defer func() { a.connectTime = time.Since(start) - a.holdTime }()
-	conn, unsent, err := l.Caller.Open(d, addr, l.Header)
+	l.attemptDialer = d.For(l.Origin)
+	conn, unsent, err := l.Caller.Open(&l.attemptDialer, addr, l.Header)
 	a.conn = conn
 	if err != nil {
 		return err

@@ -151,7 +151,8 @@ func (t *transport) dialWithinBudget(ctx context.Context, a *attempt, addr strin
 		b.RemoveCache(t)
 		b.Release(budget.Request, cost)
 	}
-	dialer := t.Dialer.Watched(&a.watch) // May give up early on a silent endpoint.
+	dialer := t.Dialer.For(a.origin)
+	dialer = dialer.Watched(&a.watch) // May give up early on a silent endpoint.
 	conn, err := dialer.Dial(ctx, addr, proxyHeader)
 	if err != nil {
 		release()

@@ -87,7 +87,7 @@ func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	h.Set("X-Forwarded-Proto", scheme)
 	h.Set("X-Forwarded-Host", host)
 	if h[forwarded.RealIP] != nil { // Overwrite it: a load balancer that does not set it passes on whatever the client has sent.
-		h.Set(forwarded.RealIP, x.client.Addr().Addr().String())
+		h.Set(forwarded.RealIP, x.client.AddrForEndpoint().Addr().String())
 	}
 	isReplaced := func(name string, _ []string) bool { return edits.Replace(name) }
 	maps.DeleteFunc(h, isReplaced)

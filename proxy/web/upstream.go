@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 const (
@@ -49,6 +50,9 @@ type Upstream struct {
 type transport struct {
 	UpstreamSettings
 	http *http.Transport
+	// unshared gives each request a connection of its own. It is for the WebSockets of remote clients, which may need another source
+	// address than an idle connection has; see [dial.Origin].
+	unshared *http.Transport
 }
 
 // NewUpstream returns an upstream without settings. It must not get requests before [Upstream.Configure].
@@ -66,6 +70,8 @@ func (u *Upstream) Configure(s UpstreamSettings) {
 		ResponseHeaderTimeout: s.AnswerTimeout,
 		ExpectContinueTimeout: expectContinueTimeout,
 	}
+	t.unshared = t.http.Clone()
+	t.unshared.DisableKeepAlives = true
 	if previous := u.current.Swap(t); previous != nil {
 		previous.http.CloseIdleConnections()
 	}
@@ -84,6 +90,7 @@ type attemptKey struct{}
 // net/http has given the request another connection.
 type attempt struct {
 	exchange    *exchange
+	origin      dial.Origin
 	watch       balancer.Watch // Decides how long the dial waits for an endpoint that does not answer the SYN.
 	connectTime atomic.Int64   // A time.Duration; 0 if no new connection was needed.
 }
@@ -127,7 +134,7 @@ func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		x.lease = &lease
-		response, err := t.try(r, &attempt{exchange: x, watch: search.Watch(&lease)}, &lease)
+		response, err := t.try(r, &attempt{exchange: x, origin: x.origin(), watch: search.Watch(&lease)}, &lease)
 		if err == nil {
 			x.response = u.newResponseBody(x, response.Body, &lease)
 			response.Body = x.response
@@ -180,7 +187,11 @@ func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*ht
 	}
 	x.conn.setLease(*lease)
 	began := time.Now()
-	response, err := t.http.RoundTrip(out)
+	via := t.http
+	if a.origin != dial.Local {
+		via = t.unshared
+	}
+	response, err := via.RoundTrip(out)
 	connectTime := time.Duration(a.connectTime.Load())
 	x.attempts = append(x.attempts, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), Node: lease.Node(), ConnectTime: connectTime, Failed: err != nil})
 	if connectTime > 0 {
@@ -210,6 +221,17 @@ func (x *exchange) outcomeOf(lease *balancer.Lease, err error, fresh bool) balan
 		return endpointNotToBlame
 	}
 	return balancer.Unserved // The endpoint accepted the connection, but did not respond.
+}
+
+// origin returns for whom the request's connection is made. Only a request for a WebSocket has a remote client.
+func (x *exchange) origin() dial.Origin {
+	switch {
+	case !x.client.Remote():
+		return dial.Local
+	case ws.OfferOf(x.request) == ws.OffersMQTT:
+		return dial.RemoteMQTT
+	}
+	return dial.RemoteOpaque
 }
 
 // hashKey returns the client's key for hash balancing. hashOn is UpstreamSettings.HashKey.
