@@ -19,7 +19,7 @@ func TestLongTheAdviceForAProxyInFrontGivesTheBrokerTheClientsAddress(t *testing
 			t.Parallel()
 			address := deadAddress(t)
 			original := fmt.Sprintf(c.original, address, startForwardedBroker(t))
-			config := importAdvising(t, c.program, original, "EMQX will see the address that connects to mqedge", "websocket.trust_forwarded")
+			config := importAdvising(t, c.program, original, "EMQX sees all its clients at one address", "websocket.trust_forwarded")
 			wantAddress := func(peer, want string) {
 				t.Helper()
 				if got := visitWebSite(t, peer, "ws://"+address+"/mqtt", []string{"X-Forwarded-For: 198.51.100.7"}); got != "connected as "+want {
@@ -27,7 +27,7 @@ func TestLongTheAdviceForAProxyInFrontGivesTheBrokerTheClientsAddress(t *testing
 				}
 			}
 			e := start(t, config)
-			wantAddress("127.0.0.1", "127.0.0.1")
+			wantAddress("127.0.0.1", "127.0.0.2")
 
 			e.reload(regexp.MustCompile(`(?m)^    protocol: .*$`).ReplaceAllString(config, "$0\n    websocket: {trust_forwarded: [127.0.0.1]}"))
 			wantAddress("127.0.0.1", "198.51.100.7")

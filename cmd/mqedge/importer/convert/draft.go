@@ -90,6 +90,8 @@ type Result struct {
 	Undecided []string
 	// Uncompressed has the names of the listeners that lose WebSocket compression, in ascending order.
 	Uncompressed []string
+	// LoopbackBrokers has the names of the upstreams whose brokers see remote clients at 127.0.0.2, in ascending order.
+	LoopbackBrokers []string
 	// Problems is what `mqedge check` would report if the result were saved as mqedge.yaml on this host, except what Notes already says.
 	// Most problems are about missing files, such as certificates.
 	Problems configs.Problems
@@ -176,6 +178,7 @@ func (d *Draft) Finish(file, program, exampleOrigin string) (*Result, error) {
 	d.moveAdminToFreePort()
 	d.disableRetriesForAffinity()
 	result.Uncompressed = d.listenersLosingCompression()
+	result.LoopbackBrokers = d.findLoopbackBrokers()
 	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + exampleOrigin +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result.Config = d.Config

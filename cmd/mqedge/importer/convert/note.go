@@ -11,10 +11,7 @@ import (
 // NotTransparent is the note about a proxy that connects to endpoints from the address of the client.
 const NotTransparent = "mqedge has no transparent proxying, so endpoints see its address instead of the client's: " +
 	"to pass on the client's address, set send_proxy: v2 in the upstream and proxy_protocol = true in EMQX's listener; " +
-	"its access_rules still see only mqedge, so move them to allow and deny; " + LoopbackACL
-
-// LoopbackACL is the warning for notes about endpoints that no longer see the address of the client.
-const LoopbackACL = "before 6.3, EMQX's default ACL lets any client that appears as 127.0.0.1 use every topic"
+	"its access_rules still see only mqedge, so move them to allow and deny"
 
 // NoUploadLimit is the note about a limit for the bandwidth from clients.
 const NoUploadLimit = "mqedge does not limit bandwidth, so clients can send faster than before: set bytes_rate in EMQX's listener instead"
@@ -31,8 +28,8 @@ const OwnAuthority = "gRPC calls get the endpoint's address as :authority, and n
 const NoCallTimeout = "skipped, because a call only times out at the deadline that its caller sends (grpc-timeout)"
 
 // ProtectedPage is the note about a statistics or status page with a password or access rules.
-const ProtectedPage = "this page is protected, so mqedge's dashboard stays on loopback: before you open admin.bind to the network, " +
-	"set admin.token_file and admin.protect_reads: true, and restrict it with a firewall, because it has neither TLS nor an allowlist"
+const ProtectedPage = "this page is protected, whereas mqedge shows its status and metrics to everybody who reaches admin.bind, which " +
+	"stays on loopback: to protect them too, set admin.token_file and admin.protect_reads: true"
 
 // Place is a position in the imported configuration.
 type Place struct {

@@ -73,8 +73,7 @@ func withRecommended(block string, u *configs.Upstream, protocol, deliveryLine s
 		block += "\n      " + cmp.Or(deliveryLine, "#delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.")
 	}
 	if !u.MovesLive() {
-		block += "\n    #move: live\n    # " + TranslateComment + "."
-		block += "\n    #live_move: {translate: true, grace: \"off\"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions."
+		block += "\n    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them."
 	}
 	return block
 }

@@ -90,7 +90,7 @@ func Compare(t *testing.T, dir, want string, result *convert.Result, certDir str
 	must.Succeed(t, problems.Err())
 	// The commented-out recommendations must be valid too.
 	uncomment := strings.NewReplacer("  #health:", "  health:", "  #active:", "  active:", "  #delivery:", "  delivery:",
-		"  #move:", "  move:", "  #live_move:", "  live_move:")
+		"  #move:", "  move:")
 	_, problems = configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(uncomment.Replace(yaml)))
 	must.Succeed(t, problems.Err())
 	certPathsUnchanged := yaml == string(result.YAML)

@@ -19,8 +19,8 @@ const (
 	onlyBalancersNote = "the rules refuse most peers but accept the load balancers %s, while mqedge's allow applies to their clients: " +
 		"if no other rule tests src, block the refused peers with a firewall, then list the load balancers in " +
 		"websocket.trust_forwarded and remove allow"
-	localProxyNote = "routes test src, so forwardfor except is skipped, and the clients of a proxy on this host would appear as " +
-		"127.0.0.1; " + convert.LoopbackACL + ". If there is no such proxy, remove except and its address. If it writes X-Forwarded-For, " +
+	localProxyNote = "routes test src, so forwardfor except is skipped, and web servers would see the clients of a proxy on this host " +
+		"as 127.0.0.1, which they may trust. If there is no such proxy, remove except and its address. If it writes X-Forwarded-For, " +
 		"and the rules should test its clients' addresses, make `http-request set-src hdr(x-forwarded-for) if { src 127.0.0.1 }` " +
 		"the first http-request rule. Then import again"
 )
@@ -64,13 +64,13 @@ func (im *importer) distrustExceptedPeers(d listenerDraft, l *configs.Listener) 
 	}
 	l.WebSocket.TrustForwarded = convert.From(l.WebSocket.TrustForwarded...).Without(*d.exceptedPeers).Prefixes()
 	exceptsLocalhost := !d.exceptedPeers.And(convert.From(netip.MustParsePrefix("127.0.0.1/32"))).Empty()
-	if exceptsLocalhost { // EMQX may trust clients at 127.0.0.1, and even an http listener can lead to a broker.
+	if exceptsLocalhost && l.Protocol != "mqtt_ws" { // Only for a WebSocket does mqedge hide that address.
 		im.noteLooser(d.binds[0].line, localProxyNote)
 		return
 	}
 	im.noteLost(d.binds[0].line, "forwardfor except", "forwardfor except is skipped, because peers in %s could use X-Forwarded-For to get "+
 		"past the routes that test src; if one of them is a proxy, the endpoints now see its address instead of its clients', so "+
-		"check their access rules; %s", *d.exceptedPeers, convert.LoopbackACL)
+		"check their access rules", *d.exceptedPeers)
 }
 
 // refusesMost reports whether at least half of all IPv4 or IPv6 addresses are missing from served.

@@ -59,9 +59,7 @@ upstreams:
     #health:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   emqx_dashboard_backend: # compose.cfg:65
     balance: hash
@@ -83,9 +81,7 @@ upstreams:
     #health:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   emqx_ws_backend: # compose.cfg:50
     balance: round_robin
@@ -96,9 +92,7 @@ upstreams:
     #health:
       #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   emqx_wss_backend: # compose.cfg:60
     balance: round_robin
@@ -110,6 +104,4 @@ upstreams:
     #health:
       #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.

@@ -57,9 +57,7 @@ upstreams:
     health:
       active: {type: emqx, interval: 1s, timeout: 1s, rise: 5, fall: 2}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   by_name: # servers.cfg:88
     send_proxy: v2
@@ -77,9 +75,7 @@ upstreams:
     health:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   payload: # servers.cfg:60
     balance: hash
@@ -95,9 +91,7 @@ upstreams:
     health:
       active: {type: mqtt, interval: 3s, rise: 3, fall: 2}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   secure: # servers.cfg:80
     balance: random_two
@@ -114,9 +108,7 @@ upstreams:
     #health:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   weighted: # servers.cfg:39
     send_proxy: v2
@@ -131,9 +123,7 @@ upstreams:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
       passive: {max_fails: 5}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   weighted_1889: # servers.cfg:39
     send_proxy: v2
@@ -148,6 +138,4 @@ upstreams:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
       passive: {max_fails: 5}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.

@@ -26,6 +26,4 @@ upstreams:
       passive: {max_fails: 1}
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.

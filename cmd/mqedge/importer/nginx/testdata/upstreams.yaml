@@ -82,9 +82,7 @@ upstreams:
       passive: {max_fails: 5, fail_timeout: 30s}
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   mqtt_a_1889: # upstreams.conf:3
     send_proxy: v1
@@ -100,9 +98,7 @@ upstreams:
       passive: {max_fails: 5, fail_timeout: 30s}
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   mqtt_b: # upstreams.conf:15
     balance: hash
@@ -117,9 +113,7 @@ upstreams:
       passive: {max_fails: 0}
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   mqtt_c: # upstreams.conf:22
     balance: random_two
@@ -131,9 +125,7 @@ upstreams:
       passive: {max_fails: 1}
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
-    #move: live
-    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
+    #move: live # `mqedge init --from FILE --live-moves` tests the brokers, and also adds the live_move that suits them.
 
   mqtt_d: # upstreams.conf:27
     tries: 0 # all endpoints, nginx's default
