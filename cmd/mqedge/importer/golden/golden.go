@@ -119,6 +119,11 @@ func Sound(t *testing.T, file string, result *convert.Result, err error) {
 			t.Errorf("mqedge would refuse it: %s\n%s", p, result.YAML)
 		}
 	}
+	for name, l := range result.Config.Listeners { // The loop above would take this error for a missing file.
+		if l.TLS != nil && l.TLS.ClientCAFile != "" && l.TLS.ClientAuth == "none" {
+			t.Errorf("listener %s has client_ca_file without client_auth:\n%s", name, result.YAML)
+		}
+	}
 }
 
 // wordEnd matches the last character of a name or a value, in the syntax of both programs.
