@@ -43,11 +43,7 @@ func (s *Site) addHooksToExistingFiles(isRemote func(address string) bool) (file
 		return nil, fmt.Errorf("the agents must serve the hooks, because they run beside the nodes: copy their file to %s", s.Path(starter.AgentName))
 	}
 	for _, f := range s.filesOfNodeHosts() {
-		stateFile := "agent-exhook.json"
-		if f == s.edge && s.IsEdge() {
-			stateFile = "exhook.json"
-		}
-		f.addHooks(s.setup, stateFile)
+		f.addHooks(s.setup)
 		files = append(files, f.name)
 	}
 	if !hasAgentFiles && s.hasRemoteNodes(isRemote) {
@@ -65,14 +61,14 @@ func (s *Site) hasRemoteNodes(isRemote func(address string) bool) bool {
 	})
 }
 
-func (f *file) addHooks(setup starter.Setup, stateFile string) {
+func (f *file) addHooks(setup starter.Setup) {
 	name := "hooks"
 	for number := 2; f.config.Listeners[name] != nil || f.config.Upstreams[name] != nil; number++ {
 		name = fmt.Sprint("hooks", number)
 	}
 	f.setSection([]string{"listeners", name}, setup.HookListenerSection())
 	f.set([]string{"listeners", name, "upstream"}, name, "")
-	f.setSection(upstreamPath(name), setup.HookUpstreamSection(stateFile))
+	f.setSection(upstreamPath(name), setup.HookUpstreamSection())
 }
 
 // enableHideTakeovers sets exhook.hide_takeovers. When mqedge moves a connected client to another node (a live move), hook servers

@@ -17,12 +17,8 @@ func (s Setup) DockerSection() Section { return sectionOf(string(s.render("docke
 // HookListenerSection returns the listener that EMQX calls.
 func (s Setup) HookListenerSection() Section { return sectionOf(string(s.render("hook listener"))) }
 
-// HookUpstreamSection returns the upstream of the hook servers, which remembers their hooks in stateFile in the state directory.
-func (s Setup) HookUpstreamSection(stateFile string) Section {
-	section := sectionOf(string(s.render("hook upstream")))
-	section.Body += "  state_file: ${STATE_DIRECTORY:-.}/" + stateFile + "\n"
-	return section
-}
+// HookUpstreamSection returns the upstream of the hook servers.
+func (s Setup) HookUpstreamSection() Section { return sectionOf(string(s.render("hook upstream"))) }
 
 func sectionOf(text string) (section Section) {
 	key, body, _ := strings.Cut(strings.TrimSpace(text), "\n")
