@@ -43,10 +43,10 @@ If EMQX needs a login, add --username and --password-file.
 With --gossip, --docker or --offline, init tests no node. It then writes the delivery
 check, which --fast-failover needs, only if you give --username and --password-file.
 
---gossip also writes agent.yaml for the agent on each EMQX host, and the key file
-gossip.keys unless it exists. The arguments are then the MQTT ports of the nodes on a
-host. Join several ports of one node with +, as in 1883+8883. With --docker as well,
-each agent finds the containers on its own host.
+--gossip and --docker write the key file gossip.keys unless it exists. --gossip also
+writes agent.yaml for the agent on each EMQX host. The arguments are then the MQTT
+ports of the nodes on a host. Join several ports of one node with +, as in 1883+8883.
+With --docker as well, each agent finds the containers on its own host.
 
 If the nodes are not on this host, --hooks also writes sidecar.yaml. Run mqedge with
 that file on each node's host, to balance the node's hook calls. With --gossip, the

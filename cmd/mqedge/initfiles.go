@@ -63,7 +63,7 @@ func checkAbsent(s starter.Setup) error {
 func writeSetup(s *starter.Setup) (names []string, err error) {
 	var credentials []setupFile
 	// An existing key is kept, because other hosts may have it already.
-	if s.HasAgents() && !isPresent(gossipKeyFile) {
+	if s.Discovers() && !isPresent(gossipKeyFile) {
 		credentials = append(credentials, setupFile{gossipKeyFile, []byte(newGossipKey()), 0o600})
 	}
 	if s.Cert == "" {

@@ -103,9 +103,9 @@ func (x *initFrom) extend(ctx context.Context) error {
 		return err
 	}
 	// An existing key is kept, because other hosts may have it already.
-	addsGossip := x.setup.HasAgents() && site.Config().Gossip == nil
+	addsGossip := x.setup.Discovers() && site.Config().Gossip == nil
 	if key := site.Path(gossipKeyFile); addsGossip && !isPresent(key) {
-		added.keyFile = key
+		added.keyFile, added.keyOwner = key, x.file
 	}
 	if err := added.write(); err != nil {
 		return err

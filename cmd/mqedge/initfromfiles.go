@@ -10,10 +10,14 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
+// unchangedID makes [os.Chown] keep the user or the group.
+const unchangedID = -1
+
 // additions is the result of init --from.
 type additions struct {
 	outputs   []extend.Output
 	keyFile   string   // The new gossip key, or "".
+	keyOwner  string   // The file whose owner gets the new key.
 	services  []string // The gossip services that are new to the edge.
 	hookFiles []string // The files to which --hooks has added the balancing of EMQX's hook calls.
 }
@@ -45,6 +49,11 @@ func (a additions) write() error {
 	if err != nil {
 		return err
 	}
+	if a.keyFile != "" {
+		if err := copyOwner(a.keyOwner, a.keyFile); err != nil {
+			return errors.Join(err, removeFiles(written))
+		}
+	}
 	for _, o := range a.outputs {
 		_, problems := configs.Load(o.Name) // Only now, because the gossip key file must exist.
 		err := problems.Err()
@@ -64,15 +73,23 @@ func copyPermissions(original, copied string) error {
 	if err != nil {
 		return err
 	}
-	const unchanged = -1
 	owner, mode := info.Sys().(*syscall.Stat_t), info.Mode().Perm()
-	if err := os.Chown(copied, unchanged, int(owner.Gid)); err != nil {
+	if err := os.Chown(copied, unchangedID, int(owner.Gid)); err != nil {
 		mode &^= 0o070 // The copy has another group.
 	}
 	if err := os.Chmod(copied, mode); err != nil {
 		return err
 	}
-	if err := os.Chown(copied, int(owner.Uid), unchanged); !errors.Is(err, fs.ErrPermission) { // Only root can give a file away.
+	return copyOwner(original, copied)
+}
+
+// copyOwner gives a file to the owner of another, such as the user of a container. It does nothing unless root runs it.
+func copyOwner(from, to string) error {
+	info, err := os.Stat(from)
+	if err != nil {
+		return err
+	}
+	if err := os.Chown(to, int(info.Sys().(*syscall.Stat_t).Uid), unchangedID); !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
 	return nil

@@ -37,8 +37,7 @@ func (x *initFrom) printSummary(site *extend.Site, added additions) {
 	}
 	r.say("wrote %s", strings.Join(added.names(), ", "))
 	if added.keyFile != "" {
-		r.advise("Every edge and agent needs the new key, and its user must be able to read it. With a package:",
-			fmt.Sprintf("  chgrp mqedge %[1]s && chmod g+r %[1]s", shellPath(added.keyFile)))
+		r.adviseKeyAccess(added.keyFile)
 	}
 	x.adviseReloads(copies)
 	if x.offline && !r.login.IsAnonymous() {

@@ -75,6 +75,20 @@ func (r *initReport) adviseContainers() {
 		"  # EMQX 4: -e EMQX_LISTENER__TCP__EXTERNAL__PROXY_PROTOCOL=on")
 }
 
+// adviseKeyAccess says how the mqedge of another user gets to read files that only their owner can read.
+func (r *initReport) adviseKeyAccess(files ...string) {
+	runner, group := "The service of a package runs", "mqedge"
+	if configs.InImage() {
+		runner, group = "Without --user, a container runs", imageGroup
+	}
+	var paths []string
+	for _, file := range files {
+		paths = append(paths, shellPath(file))
+	}
+	r.advise("Every edge and agent must be able to read the gossip key. "+runner+" in the group "+group+", so it needs:",
+		fmt.Sprintf("  sudo chgrp %s %s && sudo chmod g+r %[2]s", group, strings.Join(paths, " ")))
+}
+
 // adviseAgents says which host needs which files.
 func (r *initReport) adviseAgents(s starter.Setup) {
 	network := gossipPortsAdvice(s)

@@ -11,6 +11,9 @@ import (
 // initInImage is the beginning of a command line with which init works in the container image. Its arguments follow.
 const initInImage = `docker run --rm --network host --user "$(id -u)" -v "$PWD:/etc/mqedge" IMAGE init`
 
+// imageGroup is the group of the image's default user.
+const imageGroup = "65532"
+
 // enterMountedDirectory prepares init for the container image, where files in the root directory would vanish with the container. Unless
 // the user has chosen a directory, it enters the one from which the image reads its configuration, which exists only if it is mounted.
 // A WORKDIR in the image would also change the meaning of relative paths for all other commands.

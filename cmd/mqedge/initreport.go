@@ -133,6 +133,9 @@ func (r *initReport) printSummary(s starter.Setup, written []string) {
 	if s.HasAgents() {
 		r.adviseAgents(s)
 	}
+	if slices.Contains(written, gossipKeyFile) {
+		r.adviseKeyAccess(slices.DeleteFunc(slices.Clone(written), func(name string) bool { return name != gossipKeyFile && name != testKeyFile })...)
+	}
 	if l, err := net.Listen("tcp", s.Bind); err != nil {
 		r.advise(fmt.Sprintf("mqedge cannot listen on %s at the moment: %v.", s.Bind, errors.Unwrap(err)), "Free that address, or change bind in "+initFile+".")
 	} else {

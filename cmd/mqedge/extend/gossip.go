@@ -88,8 +88,7 @@ func (s *Site) addMembership() error {
 	}
 	bind, _ := netip.ParseAddrPort(present.Bind) // The file was checked.
 	if s.setup.HasAgents() && bind.Addr().IsLoopback() {
-		return fmt.Errorf("%s: gossip.bind is %s, which other hosts cannot reach: change it to 0.0.0.0:%d, and set gossip.key_file to a key from "+
-			"mqedge keygen", s.edge.name, bind, bind.Port())
+		return fmt.Errorf("%s: gossip.bind is %s, which other hosts cannot reach: change it to 0.0.0.0:%d", s.edge.name, bind, bind.Port())
 	}
 	for _, f := range append(s.agentFiles(), s.edge) {
 		f.addJoinAddresses(s.setup.Edges)
