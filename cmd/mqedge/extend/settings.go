@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/cmd/mqedge/survey"
+	"github.com/mqedge/mqedge/cmd/mqedge/yamledit"
 	"github.com/mqedge/mqedge/configs"
 )
 
@@ -62,8 +63,8 @@ func (s *Site) addDeliveryCheck(upstream string, settings survey.Settings) {
 	}
 }
 
-// addFastFailover makes the edge disconnect the clients of a node that is down or outside its cluster. It also adds an active health check
-// if there is none, because on_down depends on it.
+// addFastFailover makes the edge disconnect the clients of a node that is down. It also adds an active health check if there is none,
+// because on_down depends on it. It leaves on_split alone: disconnecting at once loses messages that a short split only delays.
 func (s *Site) addFastFailover(upstream string, settings survey.Settings) {
 	if !settings.FastFailover {
 		return
@@ -78,8 +79,9 @@ func (s *Site) addFastFailover(upstream string, settings survey.Settings) {
 	if health.OnDown != "close" {
 		s.edge.set(upstreamPath(upstream, "health", "on_down"), "close", starter.OnDownComment)
 	}
-	if health.Delivery != nil && health.Delivery.OnSplit != "close" { // A newly added check already has on_split.
-		s.edge.set(upstreamPath(upstream, "health", "delivery", "on_split"), "close", "")
+	onSplit, _ := yamledit.Scalar(s.edge.text, upstreamPath(upstream, "health", "delivery", "on_split")...)
+	if onSplit == "avoid" || onSplit == "report" {
+		s.say("upstream %s keeps the clients of a node outside its cluster, because it has on_split: %s: remove that key", upstream, onSplit)
 	}
 }
 

@@ -11,7 +11,6 @@ type DeliveryCheck struct {
 	Username     string
 	PasswordFile string
 	Topic        string // "" is the default.
-	CloseOnSplit bool
 }
 
 // Value returns the value of the key as one line of YAML.
@@ -28,9 +27,6 @@ func (c DeliveryCheck) Value() string {
 		keys = append(keys, "topic: "+HookSafeTopic) // It needs no quotes.
 	case c.Topic != "":
 		keys = append(keys, "topic: "+Value(c.Topic))
-	}
-	if c.CloseOnSplit {
-		keys = append(keys, "on_split: close")
 	}
 	return "{" + strings.Join(keys, ", ") + "}"
 }

@@ -28,7 +28,7 @@ const TickTime = TickSeconds + "s"
 const TickSeconds = "60"
 
 // OnDownComment is the comment for on_down: close.
-const OnDownComment = "fast failover, with on_split; EMQX needs node.dist_net_ticktime = " + TickTime + " (EMQX 4: " + TickSeconds + ")"
+const OnDownComment = "fast failover; EMQX needs node.dist_net_ticktime = " + TickTime + " (EMQX 4: " + TickSeconds + ")"
 
 // DurableComment is the comment for move: live in front of EMQX 5 with durable sessions.
 const DurableComment = "without live_move, which delays wills by up to 10 minutes in EMQX 5 with durable sessions"
@@ -76,7 +76,7 @@ type Setup struct {
 	DurableSessions bool   // The nodes run EMQX 5 with durable sessions, and must not get live_move.
 	SessionExpiry   string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
 
-	FastFailover bool // The clients of a node that is down or outside its cluster are disconnected.
+	FastFailover bool // The clients of a node that is down are disconnected.
 
 	NoProxy   bool // The nodes do not expect the PROXY protocol.
 	Delivery  DeliveryCheck

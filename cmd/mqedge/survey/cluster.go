@@ -40,7 +40,6 @@ func (c cluster) settings(ctx context.Context) Settings {
 	check, trial := c.deliveryCheck(ctx)
 	s := Settings{Delivery: check, OneCluster: trial.works(), retryLogin: c.loginForRetry(trial, check)}
 	s.FastFailover = c.options.FastFailover && c.suitsFastFailover(check)
-	s.Delivery.CloseOnSplit = s.FastFailover
 	if c.options.LiveMoves && !trial.notOneCluster && c.suitsLiveMoves(ctx) {
 		c.addLiveMoves(ctx, &s)
 	}

@@ -16,7 +16,7 @@ type Settings struct {
 	// Delivery is health.delivery. Its PasswordFile is "" if the login comes from the upstream's existing check.
 	Delivery starter.DeliveryCheck
 
-	FastFailover bool // Set both health.on_down and health.delivery.on_split to "close".
+	FastFailover bool // Set health.on_down to "close".
 
 	LiveMove        *configs.LiveMove // If it is not nil, the upstream also gets move: live.
 	LiveMoveComment string
