@@ -34,6 +34,10 @@ HOST or HOST:PORT, and the default port is 1883. A single NODE can also be a DNS
 that resolves to all nodes. Without --cert, init creates a self-signed test certificate
 in cert.pem and key.pem. init never overwrites a file, and writes nothing if it fails.
 
+With the test certificate, the edge listens only on 127.0.0.1, unless --bind names a
+host, as in --bind 0.0.0.0:8883. With --cert, it listens on all addresses. So it does in
+a container with its own network, where Docker's -p decides who can connect.
+
 init tests whether the nodes expect the PROXY protocol. With 2 to 30 nodes, it tries
 the delivery check, which publishes a few messages to see whether they form one
 cluster. With --live-moves, it tests whether they take over each other's sessions. init
@@ -120,7 +124,7 @@ Exit codes:
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&s.Bind, "bind", "0.0.0.0:8883", "the `ADDRESS` or port on which the edge listens for devices")
+	cmd.Flags().StringVar(&s.Bind, "bind", defaultTLSPort, "the `ADDRESS` or port on which the edge listens for devices")
 	cmd.Flags().StringVar(&s.Cert, "cert", "", "the `FILE` with the server certificate, followed by its intermediate certificates")
 	cmd.Flags().StringVar(&s.Key, "key", "", "the `FILE` with the private key for the certificate in --cert")
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained")
@@ -150,10 +154,7 @@ func completeSetup(s *starter.Setup, args []string) error {
 	if err := complete(s, args); err != nil {
 		return err
 	}
-	if isNumber(s.Bind) {
-		s.Bind = "0.0.0.0:" + s.Bind
-	}
-	s.Bind = starter.WithPort(s.Bind, "8883")
+	chooseBind(s, isBehindDockerPorts())
 	return checkConfigurations(*s)
 }
 

@@ -69,6 +69,7 @@ func (x *initFrom) completeSetup(cmd *cobra.Command, args []string) error {
 	}
 	// Validate the addresses in the flags by checking the files that a plain init would write. Those files need a node, so use a dummy.
 	sample := *s
+	chooseBind(&sample, false)
 	sample.Nodes, sample.NodePorts = []string{"127.0.0.1:1883"}, [][]int{{1883}}
 	return checkConfigurations(sample)
 }

@@ -97,7 +97,7 @@ func (r *initReport) adviseAgents(s starter.Setup) {
 		// The image's health check and its commands find the admin address only in a file with the default name.
 		r.advise(network+" "+edges,
 			fmt.Sprintf("Copy %s, and %s as %s, into a new DIRECTORY on each EMQX host, and run there:", gossipKeyFile, agentFile, initFile),
-			"  "+runInImage("mqedge-agent", s.Docker))
+			"  "+runInImage("mqedge-agent", hostNetwork, s.Docker))
 		return
 	}
 	r.advise(network+" "+edges,

@@ -2,10 +2,13 @@ package main
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 )
 
 // initInImage is the beginning of a command line with which init works in the container image. Its arguments follow.
@@ -35,10 +38,21 @@ func enterMountedDirectory() error {
 // socketOptions let a container of any user reach the Docker Engine.
 const socketOptions = `-v /var/run/docker.sock:/var/run/docker.sock --group-add "$(stat -c %g /var/run/docker.sock)"`
 
+const hostNetwork = "--network host"
+
+// edgeNetwork returns the option with which devices reach the container of an edge.
+func edgeNetwork(s starter.Setup) string {
+	if !s.IsBehindDockerPorts() {
+		return hostNetwork
+	}
+	_, port, _ := net.SplitHostPort(s.Bind)
+	return fmt.Sprintf("-p 127.0.0.1:%s:%[1]s", port)
+}
+
 // runInImage returns the command that starts a container with init's files. It passes --user, because only this user can read the keys.
 // An edge and an agent need different volumes, because containers with the same one replace each other.
-func runInImage(volume string, needsDocker bool) string {
-	command := fmt.Sprintf("docker run --rm --network host --user %d -v DIRECTORY:/etc/mqedge:ro -v %s:/var/lib/mqedge", os.Geteuid(), volume)
+func runInImage(volume, network string, needsDocker bool) string {
+	command := fmt.Sprintf("docker run --rm %s --user %d -v DIRECTORY:/etc/mqedge:ro -v %s:/var/lib/mqedge", network, os.Geteuid(), volume)
 	if needsDocker {
 		command += " " + socketOptions
 	}

@@ -136,6 +136,7 @@ func (r *initReport) printSummary(s starter.Setup, written []string) {
 	if slices.Contains(written, gossipKeyFile) {
 		r.adviseKeyAccess(slices.DeleteFunc(slices.Clone(written), func(name string) bool { return name != gossipKeyFile && name != testKeyFile })...)
 	}
+	r.adviseGoingPublic(s)
 	if l, err := net.Listen("tcp", s.Bind); err != nil {
 		r.advise(fmt.Sprintf("mqedge cannot listen on %s at the moment: %v.", s.Bind, errors.Unwrap(err)), "Free that address, or change bind in "+initFile+".")
 	} else {
@@ -144,7 +145,7 @@ func (r *initReport) printSummary(s starter.Setup, written []string) {
 	r.adviseRetryOfNewFile()
 	start := "mqedge run"
 	if configs.InImage() {
-		start = runInImage("mqedge", s.Docker && !s.HasAgents())
+		start = runInImage("mqedge", edgeNetwork(s), s.Docker && !s.HasAgents())
 	}
 	r.advise("Start the edge, and send a first message from another terminal:", "  "+start, "  "+r.testCommand(s))
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))

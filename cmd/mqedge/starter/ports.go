@@ -17,14 +17,39 @@ const (
 // localNodePortOffset is added to a usual port, because a node on this host may already listen there.
 const localNodePortOffset = 10000
 
+// Reach says who can connect to the listener for devices.
+type Reach int
+
+// Except with NamedHost, init has chosen the host of the address.
+const (
+	NamedHost      Reach = iota // The operator has named the host.
+	ThisHost                    // The listener is on loopback.
+	PublishedPorts              // It is on all addresses of a container, so Docker's -p decides.
+	AllHosts                    // It is on all addresses.
+)
+
+// IsPrivate reports whether init has kept other hosts out by choosing loopback.
+func (s Setup) IsPrivate() bool { return s.Reach == ThisHost }
+
+// IsBehindDockerPorts reports whether init has left it to Docker's -p to keep other hosts out.
+func (s Setup) IsBehindDockerPorts() bool { return s.Reach == PublishedPorts }
+
+// PublicBind returns the address at which the listener for devices would accept all hosts.
+func (s Setup) PublicBind() string { return net.JoinHostPort("0.0.0.0", portOf(s.Bind)) }
+
 // HookBind returns the address that EMQX is to call. It avoids the hook servers' ports, because they may run on this host.
 func (s Setup) HookBind() string { return s.unusedAddress("127.0.0.1", hookPort) }
 
-// PlainBind returns the address of the optional listener without TLS.
-func (s Setup) PlainBind() string { return s.optionalBind(mqttPort) }
+// PlainBind returns the address of the optional listener without TLS. A certificate is no reason to open it to other hosts.
+func (s Setup) PlainBind() string {
+	if s.Reach == AllHosts {
+		return s.optionalBind("127.0.0.1", mqttPort)
+	}
+	return s.optionalBind(hostOf(s.Bind), mqttPort)
+}
 
 // WebSocketBind returns the address of the optional listener for WebSocket.
-func (s Setup) WebSocketBind() string { return s.optionalBind(secureWebSocketPort) }
+func (s Setup) WebSocketBind() string { return s.optionalBind(hostOf(s.Bind), secureWebSocketPort) }
 
 // WebSocketNodes returns a proposal for the address of each node's WebSocket listener. Nodes on one host get consecutive ports.
 func (s Setup) WebSocketNodes() (addresses []string) {
@@ -37,11 +62,11 @@ func (s Setup) WebSocketNodes() (addresses []string) {
 	return addresses
 }
 
-func (s Setup) optionalBind(port int) string {
+func (s Setup) optionalBind(host string, port int) string {
 	if mayHaveLocalNode := len(s.RemoteNodes) < len(s.Nodes) || s.Discovers(); mayHaveLocalNode {
 		port += localNodePortOffset
 	}
-	return s.unusedAddress(hostOf(s.Bind), port)
+	return s.unusedAddress(host, port)
 }
 
 // unusedAddress returns an address with the first port, from this one on, that nothing else in the setup may have on this host.

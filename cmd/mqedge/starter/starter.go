@@ -55,6 +55,7 @@ var templates embed.FS
 type Setup struct {
 	Nodes, Hooks []string // Addresses with ports.
 	Bind         string
+	Reach        Reach // Who can connect to Bind.
 
 	// These take the place of Nodes if the nodes are discovered.
 	Edges     []string // The gossip addresses of the edges, which all have the same port.
