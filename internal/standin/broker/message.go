@@ -25,6 +25,7 @@ type message struct {
 	retain     bool
 	properties *packets.Properties // The properties that are forwarded to subscribers, or nil.
 	shared     string              // The shared subscription through which it is delivered, or "".
+	sender     string              // The client id of the publisher, or "" for a will and for [Node.Publish].
 }
 
 // retainedMessage is the latest message of a topic with the retain flag.
@@ -83,7 +84,7 @@ func (c *Cluster) route(from *Node, m message) packets.Code {
 	code := packets.CodeNoMatchingSubscribers
 	for s := range c.allSessions {
 		maxQoS, subscribed := s.subscribedTo(m.topic)
-		if subscribed && from.deliversTo(s.node) {
+		if subscribed && from.deliversTo(s.node) && !s.ignores(m) {
 			s.deliver(m, maxQoS)
 			code = packets.CodeSuccess
 		}

@@ -39,6 +39,8 @@ type Options struct {
 	MaxPacketSize   uint32 // The limit that CONNACK announces; 0 is EMQX's default of 1 MiB.
 	// SessionExpiry is EMQX's mqtt.session_expiry_interval, which applies to persistent sessions before MQTT 5. 0 is its default of 2 h.
 	SessionExpiry time.Duration
+	// IgnoreLoopDeliver is EMQX's mqtt.ignore_loop_deliver: clients before MQTT 5 do not get their own messages.
+	IgnoreLoopDeliver bool
 
 	// Authenticate returns the code for the CONNACK of a client, whose address is that of [Client.Addr]. It may block until ctx ends,
 	// and is called concurrently. Without it all clients are accepted.

@@ -42,7 +42,7 @@ func (c *Cluster) receive(conn *conn, pk packets.Packet) *Message {
 // receivePublish routes and acknowledges a message. It returns nil for an invalid message, and for a QoS 2 duplicate.
 func (c *Cluster) receivePublish(s *session, pk packets.Packet) *Message {
 	m := messageOf(pk)
-	m.topic = s.conn.resolveAlias(pk)
+	m.topic, m.sender = s.conn.resolveAlias(pk), s.id
 	if m.topic == "" || pk.PublishValidate(maxTopicAlias) != packets.CodeSuccess {
 		c.protocolError(s)
 		return nil

@@ -59,6 +59,12 @@ func (s *session) subscribedTo(topic string) (maxQoS byte, subscribed bool) {
 	return maxQoS, subscribed
 }
 
+// ignores reports whether [Options.IgnoreLoopDeliver] keeps a message from its own publisher.
+func (s *session) ignores(m message) bool {
+	isOwn := m.sender == s.id && s.conn != nil
+	return isOwn && s.node.opts.IgnoreLoopDeliver && s.conn.client.ProtocolVersion < 5
+}
+
 // deliver sends or queues a message. A full queue drops its oldest message.
 func (s *session) deliver(m message, maxQoS byte) {
 	m.qos = min(m.qos, maxQoS)
