@@ -40,6 +40,8 @@ type Login struct {
 	// These request a persistent session. Only SurvivesTakeover and TrySubscription set them.
 	resume        bool
 	sessionExpiry uint32
+
+	speaks311 bool // It uses MQTT 3.1.1 instead. Only IgnoresOwnMessages sets it.
 }
 
 // Client is a minimal MQTT client for the delivery check, which sends test messages between nodes. It stays connected, with a clean session
@@ -52,6 +54,7 @@ type Client struct {
 
 	packetID       uint16 // The identifier of the latest SUBSCRIBE.
 	sessionPresent bool
+	speaks311      bool
 }
 
 // Open connects, logs in and subscribes. The context must have a deadline, and has no effect after Open has returned.
@@ -106,9 +109,13 @@ func (l Login) handshakeAndLogIn(c *conn, addr string) (*Client, error) {
 }
 
 func (l Login) exchangeConnect(c *conn, stream io.ReadWriter) (*Client, error) {
-	client := &Client{conn: c, r: bufio.NewReader(stream), w: stream}
+	client := &Client{conn: c, r: bufio.NewReader(stream), w: stream, speaks311: l.speaks311}
+	level := byte(mqtt.Level5)
+	if l.speaks311 {
+		level = mqtt.Level311
+	}
 	packet, err := mqtt.AppendConnect(nil, mqtt.Connect{
-		Level: mqtt.Level5, CleanStart: !l.resume, SessionExpiry: l.sessionExpiry, KeepAlive: clientKeepAlive, ClientID: l.ClientID, Username: l.Username,
+		Level: level, CleanStart: !l.resume, SessionExpiry: l.sessionExpiry, KeepAlive: clientKeepAlive, ClientID: l.ClientID, Username: l.Username,
 	}, l.Password)
 	if err != nil {
 		return nil, err
@@ -116,7 +123,7 @@ func (l Login) exchangeConnect(c *conn, stream io.ReadWriter) (*Client, error) {
 	if _, err := stream.Write(packet); err != nil {
 		return nil, noResponse("CONNACK", err)
 	}
-	response, err := readConnack(client.r, mqtt.Level5)
+	response, err := readConnack(client.r, level)
 	if err != nil {
 		return nil, err
 	}
@@ -154,9 +161,13 @@ func (c *Client) subscribeAndWait(topics []string) error {
 
 // subscriptions returns one SUBSCRIBE for each topic. A single packet for all topics could exceed the broker's maximum packet size.
 func (c *Client) subscriptions(topics []string) (packets []byte) {
+	appendSubscribe := mqtt.AppendSubscribe
+	if c.speaks311 {
+		appendSubscribe = mqtt.AppendSubscribe311
+	}
 	for _, topic := range topics {
 		c.packetID = max(c.packetID+1, 1)
-		packets = mqtt.AppendSubscribe(packets, c.packetID, topic)
+		packets = appendSubscribe(packets, c.packetID, topic)
 	}
 	return packets
 }
