@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -38,6 +39,15 @@ func (h *host) mqedge(args ...string) string {
 	return string(out)
 }
 
+// addLiveMove runs the command that init prints for untested nodes, and reloads the edge.
+func (h *host) addLiveMove(e *edge) {
+	h.of.t.Helper()
+	file := e.path("mqedge.yaml")
+	h.mqedge("init", "--from", file, "--live-moves")
+	must.Succeed(h.of.t, os.Rename(file+".new", file))
+	h.mqedge("reload", "--admin", e.admin)
+}
+
 func TestLongTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
 	t.Parallel()
 	for name, options := range map[string][]string{"plain": loginArgs(t, surveyPassword), "hooks": {"--hooks", "127.0.0.1:9100"}} {
@@ -63,6 +73,9 @@ func TestLongTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
 					e.awaitVerdicts("emqx", "passes", len(nodes))
 				}
 			}
+
+			// The nodes can be tested for live moves only now.
+			edgeHost.addLiveMove(first)
 
 			// Each node has its own name, and a command on one edge moves the other's device.
 			device := d.connect(edgeHost, first)
@@ -145,7 +158,7 @@ func (h *dockerHost) followInit(t *testing.T, image, options string) {
 		"-v mqedge", "-v "+prefix, "NAME", prefix,
 	).Replace}
 	c.atEnd("docker logs NAME-edge; docker logs NAME-agent", "docker rm -f NAME-edge NAME-agent; docker volume rm NAME NAME-agent")
-	out := c.run("mkdir edge agent", `docker run --rm --network host --user "$(id -u)" -v "$PWD/edge:/etc/mqedge" IMAGE init --docker `+options)
+	out := c.run("mkdir edge agent", `docker run --rm --network host --user "$(id -u)" -v "$PWD/edge:/etc/mqedge" IMAGE init --bind 0.0.0.0 --docker `+options)
 
 	printed := regexp.MustCompile(`docker run --rm (.*)`).FindAllStringSubmatch(out, -1)
 	startAs := func(role string, command []string) {

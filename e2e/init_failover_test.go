@@ -52,21 +52,16 @@ func (r *failoverRig) connectDevices(t *testing.T) {
 	}
 }
 
-func TestFastFailoverDisconnectsOnlyTheDevicesOfAFailedNode(t *testing.T) {
+func TestFastFailoverDisconnectsOnlyTheDevicesOfAFrozenNode(t *testing.T) {
 	t.Parallel()
-	for name, fault := range map[string]broker.Fault{"frozen": broker.Hung, "split": broker.Alone} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := startFailoverRig(t)
-			failed, healthy := r.nodes[0], r.nodes[1:]
-			failed.SetFault(fault)
-			awaitClosed(t, r.devices[failed])
-			for _, node := range healthy {
-				must.Succeed(t, r.devices[node].ping())
-			}
-			must.Succeed(t, mustConnect(t, r.addr("mqtts"), r.trust, "newcomer").ping())
-		})
+	r := startFailoverRig(t)
+	failed, healthy := r.nodes[0], r.nodes[1:]
+	failed.SetFault(broker.Hung)
+	awaitClosed(t, r.devices[failed])
+	for _, node := range healthy {
+		must.Succeed(t, r.devices[node].ping())
 	}
+	must.Succeed(t, mustConnect(t, r.addr("mqtts"), r.trust, "newcomer").ping())
 }
 
 func TestLongFastFailoverDisconnectsNobodyWithoutAMajority(t *testing.T) {
@@ -98,7 +93,7 @@ func TestLongInitAddsFastFailoverOnlyIfTheDeliveryCheckWorks(t *testing.T) {
 			t.Fatalf("init ended with %v, want success and %q in:\n%s", err, words, out)
 		}
 	}
-	wantOutput("on_down: close", "delivery: {on_split: close}", "node.dist_net_ticktime")
+	wantOutput("on_down: close", "delivery: {}", "node.dist_net_ticktime")
 
 	must.Succeed(t, os.Rename(file+".new", file))
 	last.SetFault(broker.Alone)

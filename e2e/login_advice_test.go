@@ -94,15 +94,15 @@ func TestTheCommandThatInitPrintsAddsTheLogin(t *testing.T) {
 	}
 }
 
-// Without a login, init cannot test a takeover, and writes the grace for EMQX 5.
-func TestLongTheRunWithTheLoginSaysThatEMQX6NeedsAnotherGrace(t *testing.T) {
+// Without a login, init cannot test a takeover, and writes only move: live.
+func TestLongTheRunWithTheLoginSaysWhatEMQX6DoesWithoutAGrace(t *testing.T) {
 	t.Parallel()
 	s := operatorShell{t: t, dir: t.TempDir()}
 	s.run("mqedge init --bind 127.0.0.1:0 --live-moves " + strings.Join(startNodesWithPasswords(t, broker.Options{Version: broker.EMQX63}), " "))
 	s.write("mqedge.password", "secret")
 	s.run(s.suggested("mqedge init"))
-	if !strings.Contains(s.said, "change that to grace: 1s") {
-		t.Errorf("init does not say to change the grace:\n%s", s.said)
+	if !containsAll(s.said, []string{`+      grace: "off"`, "clean session reconnect in a drain", "--grace 1s"}) {
+		t.Errorf("want no grace, what that means, and how to get one:\n%s", s.said)
 	}
 }
 

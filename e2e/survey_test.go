@@ -114,16 +114,18 @@ func TestASurveyWritesNoLiveMovesForIndependentBrokers(t *testing.T) {
 	})
 }
 
-func TestASurveyOmitsLiveMoveOnlyForDurableSessions(t *testing.T) {
+func TestASurveyOmitsLiveMoveUnlessItRulesOutDurableSessions(t *testing.T) {
 	t.Parallel()
 	const notAuthorized, notSupported = 0x87, 0x9e
 	for name, c := range map[string]struct {
 		clean, lasting byte // The codes for a shared subscription in such a session.
-		durable        bool
+		said           string
+		hasSection     bool
 	}{
-		"durable sessions":        {0, notSupported, true},
-		"a refusal by the ACL":    {notAuthorized, notAuthorized, false},
-		"sharing is switched off": {notSupported, notSupported, false},
+		"durable sessions":        {0, notSupported, "delays wills", false},
+		"sessions in memory":      {0, 0, "clean session reconnect", true},
+		"a refusal by the ACL":    {notAuthorized, notAuthorized, "not tested", false},
+		"sharing is switched off": {notSupported, notSupported, "not tested", false},
 	} {
 		o := broker.Options{Version: broker.EMQX63, Authorize: func(client broker.Client, _ string) byte {
 			if client.SessionExpiry > 0 {
@@ -134,12 +136,13 @@ func TestASurveyOmitsLiveMoveOnlyForDurableSessions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			forInitAndImport(t, func(t *testing.T, ask surveyCommand) {
 				config, said := ask(t, startOnHosts(t, o, 2, 3), "--session-expiry", "2h")
+				hasSection := regexp.MustCompile(`(?m)^ *live_move:`).MatchString(config)
 				hasGrace := regexp.MustCompile(`(?m)^[^#\n]*grace: 1s`).MatchString(config)
-				if hasGrace == c.durable || strings.Contains(config, "live_move:") == c.durable {
-					t.Errorf("want live_move with a grace: %t\n%s\n%s", !c.durable, said, config)
+				if hasSection != c.hasSection || hasGrace {
+					t.Errorf("want no grace, and live_move: %t\n%s\n%s", c.hasSection, said, config)
 				}
-				if !strings.Contains(config, " move: live") || !strings.Contains(said, "delays wills") {
-					t.Errorf("want move: live, and advice about wills:\n%s\n%s", said, config)
+				if !strings.Contains(config, " move: live") || !strings.Contains(said, c.said) {
+					t.Errorf("want move: live, and advice with %q:\n%s\n%s", c.said, said, config)
 				}
 			})
 		})

@@ -40,12 +40,14 @@ a container with its own network, where Docker's -p decides who can connect.
 
 init tests whether the nodes expect the PROXY protocol. With 2 to 30 nodes, it tries
 the delivery check, which publishes a few messages to see whether they form one
-cluster. With --live-moves, it tests whether they take over each other's sessions. init
-writes a setting only if its test succeeds, and otherwise says what to change in EMQX.
-If EMQX needs a login, add --username and --password-file.
+cluster. With --live-moves, it tests how they hand over sessions, and whether they have
+mqtt.ignore_loop_deliver. init writes a setting only if its test succeeds, and otherwise
+says what to change in EMQX. If EMQX needs a login, add --username and --password-file.
 
 With --gossip, --docker or --offline, init tests no node. It then writes the delivery
 check, which --fast-failover needs, only if you give --username and --password-file.
+For --live-moves, it writes only move: live. To add the rest once the nodes are up, run
+init --from mqedge.yaml --live-moves, which asks the running edge for discovered nodes.
 
 --gossip and --docker write the key file gossip.keys unless it exists. --gossip also
 writes agent.yaml for the agent on each EMQX host. The arguments are then the MQTT
@@ -129,6 +131,7 @@ Exit codes:
 	cmd.Flags().StringVar(&s.Key, "key", "", "the `FILE` with the private key for the certificate in --cert")
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained")
 	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", sessionExpiryUsage)
+	cmd.Flags().StringVar(&s.Grace, "grace", "", graceUsage)
 	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "disconnect the devices of a node that hangs, so that they reconnect elsewhere")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
 	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents on the EMQX hosts announce the nodes to the edges at these `ADDRESSES`, separated by commas")
@@ -144,7 +147,7 @@ func completeSetup(s *starter.Setup, args []string) error {
 	if (s.Cert == "") != (s.Key == "") {
 		return errors.New("--cert and --key belong together: give both, or neither for a test certificate")
 	}
-	if err := checkSessionExpiry(*s); err != nil {
+	if err := errors.Join(checkSessionExpiry(*s), checkGrace(*s)); err != nil {
 		return err
 	}
 	complete := completeNodes

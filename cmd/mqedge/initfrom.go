@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os/signal"
 	"path/filepath"
 	"slices"
@@ -64,7 +65,7 @@ func (x *initFrom) completeSetup(cmd *cobra.Command, args []string) error {
 	case !addsSomething:
 		return errors.New("--from needs something to add: --gossip, --docker, --hooks, --live-moves, --fast-failover, or --username with --password-file")
 	}
-	if err := errors.Join(checkSessionExpiry(*s), completeGossip(s, args)); err != nil {
+	if err := errors.Join(checkSessionExpiry(*s), checkGrace(*s), completeGossip(s, args)); err != nil {
 		return err
 	}
 	// Validate the addresses in the flags by checking the files that a plain init would write. Those files need a node, so use a dummy.
@@ -84,7 +85,11 @@ func (x *initFrom) extend(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	site.AddSettings(recommended)
+	var inOrder []survey.Settings
+	for _, name := range slices.Sorted(maps.Keys(recommended)) {
+		inOrder = append(inOrder, recommended[name])
+	}
+	site.AddSettings(recommended, x.report.recordLiveMoveTest(x.file, inOrder...))
 	if x.setup.FastFailover {
 		x.adviseFastFailover(recommended)
 	}
@@ -112,7 +117,7 @@ func (x *initFrom) extend(ctx context.Context) error {
 		return err
 	}
 	x.printSummary(site, added)
-	x.adviseRetry(added)
+	x.adviseRetry(added, needsEdgeForNodes(site.Config()))
 	return nil
 }
 
@@ -129,8 +134,8 @@ func (x *initFrom) recommendSettings(ctx context.Context, site *extend.Site) (ma
 	}
 	recommended := survey.Recommend(ctx, site.Config(), survey.Options{
 		Say: x.report.say, AdviseRetry: x.report.recordRetry, Login: x.report.login, Offline: x.offline,
-		NodePorts: s.NodePorts, FastFailover: s.FastFailover,
-		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0,
+		NodePorts: s.NodePorts, FastFailover: s.FastFailover, Announced: x.announcedNodes(ctx, site.Config()),
+		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Grace: s.Grace, Hooks: len(s.Hooks) > 0,
 	})
 	if ctx.Err() != nil {
 		return nil, errors.New("interrupted")

@@ -36,11 +36,18 @@ type initReport struct {
 	// If something prevents the delivery check, such as a missing login, the report suggests running init again, with --from.
 	retryLogin *survey.Login // The login for that run, or nil if none is needed.
 	retryFlags []string      // The flags of this run that the next one needs too, because their result depends on the nodes.
+
+	liveMoveTest  string   // The init --from that adds live_move, or "" if the nodes need no further test.
+	liveMoveFlags []string // The flags of this run that it needs too.
 }
 
 // newInitReport must be called before the survey, which overwrites the values of some flags with what works.
 func newInitReport(cmd *cobra.Command) initReport {
-	return initReport{out: cmd.OutOrStdout(), retryFlags: givenFlags(cmd, "offline", "live-moves", "session-expiry", "fast-failover")}
+	return initReport{
+		out:           cmd.OutOrStdout(),
+		retryFlags:    givenFlags(cmd, "offline", "live-moves", "session-expiry", "grace", "fast-failover"),
+		liveMoveFlags: givenFlags(cmd, "session-expiry", "grace"),
+	}
 }
 
 func (r *initReport) say(format string, args ...any) { fmt.Fprintf(r.out, format+"\n", args...) }
@@ -52,13 +59,13 @@ func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strin
 func (r *initReport) surveyOptions(s starter.Setup) survey.Options {
 	return survey.Options{
 		Say: r.say, AdviseRetry: r.recordRetry, Login: r.login, FastFailover: s.FastFailover,
-		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0,
+		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Grace: s.Grace, Hooks: len(s.Hooks) > 0,
 	}
 }
 
 // skipSurvey completes the setup without contacting the nodes, and says what init has assumed about them.
 func (r *initReport) skipSurvey(ctx context.Context, s *starter.Setup, addresses []string) {
-	survey.CompleteSetup(ctx, r.surveyOptions(*s), s, addresses, nil)
+	s.TestCommand = r.recordLiveMoveTest(initFile, survey.CompleteSetup(ctx, r.surveyOptions(*s), s, addresses, nil))
 	if s.Docker {
 		r.adviseContainers()
 	}
@@ -93,7 +100,7 @@ func (r *initReport) runSurvey(ctx context.Context, s *starter.Setup, addresses 
 			"That listener then refuses clients that connect directly.")
 	}
 	r.needsLogin = survey.AllNeedLogin(nodes)
-	survey.CompleteSetup(ctx, r.surveyOptions(*s), s, addresses, nodes)
+	s.TestCommand = r.recordLiveMoveTest(initFile, survey.CompleteSetup(ctx, r.surveyOptions(*s), s, addresses, nodes))
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
@@ -120,10 +127,6 @@ func (r *initReport) printSummary(s starter.Setup, written []string) {
 	for _, w := range warnings {
 		r.say("%v", w)
 	}
-	// The key live_move.translate presents MQTT 3 clients to EMQX as MQTT 5 clients.
-	if setsTranslate := s.LiveMoves && !s.DurableSessions; setsTranslate {
-		r.advise(starter.TranslateWarning)
-	}
 	if s.LiveMoves {
 		r.advise("Live moves affect wills and presence tracking: read the comments on them in " + initFile + ".")
 	}
@@ -141,6 +144,9 @@ func (r *initReport) printSummary(s starter.Setup, written []string) {
 		r.advise(fmt.Sprintf("mqedge cannot listen on %s at the moment: %v.", s.Bind, errors.Unwrap(err)), "Free that address, or change bind in "+initFile+".")
 	} else {
 		l.Close()
+	}
+	if advice := r.liveMoveAdvice(initFile, s.Discovers()); advice != "" {
+		r.advise(advice)
 	}
 	r.adviseRetryOfNewFile()
 	start := "mqedge run"

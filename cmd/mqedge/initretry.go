@@ -35,8 +35,14 @@ func (r *initReport) adviseRetryOfNewFile() {
 }
 
 // adviseRetry says how to repeat init --from. The operator must first apply this run's FILE.new, because init would refuse to overwrite it.
-func (x *initFrom) adviseRetry(added additions) {
+func (x *initFrom) adviseRetry(added additions, discovers bool) {
 	r := &x.report
+	if advice := r.liveMoveAdvice(x.file, discovers); advice != "" {
+		if len(added.outputs) > 0 {
+			advice = "Apply these changes first. " + advice
+		}
+		r.say("\n%s", advice)
+	}
 	if r.retryLogin == nil {
 		return
 	}
@@ -52,10 +58,13 @@ func (x *initFrom) adviseRetry(added additions) {
 
 // retryCommand returns an indented init --from that probes the nodes of a file again.
 func (r *initReport) retryCommand(file string) string {
+	return "  " + initFromCommand(file, slices.Concat(r.retryFlags, r.retryLogin.Flags()))
+}
+
+func initFromCommand(file string, flags []string) string {
 	program := "mqedge init"
 	if configs.InImage() {
 		program = initInImage
 	}
-	arguments := slices.Concat([]string{"--from", file}, r.retryFlags, r.retryLogin.Flags())
-	return "  " + program + " " + shellWords(arguments)
+	return program + " " + shellWords(slices.Concat([]string{"--from", file}, flags))
 }

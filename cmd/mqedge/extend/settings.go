@@ -14,14 +14,16 @@ import (
 // AddSettings plans the settings that the survey, init's probing of the EMQX nodes, recommends for each upstream: node names, the delivery
 // check (test messages between the nodes), fast failover, and live moves (changing a client's node without disconnecting it).
 //
+// testCommand is for the comment beside move: live if the nodes were not tested.
+//
 // Call it before [Site.AddDiscovery], which copies the node names, and [Site.AddHooks], which reads setup.LiveMoves.
 // s.edge.set only plans an edit, so values that later steps read are also assigned in s.Config().
-func (s *Site) AddSettings(recommended map[string]survey.Settings) {
+func (s *Site) AddSettings(recommended map[string]survey.Settings, testCommand string) {
 	for _, name := range slices.Sorted(maps.Keys(recommended)) {
 		s.addNames(name, recommended[name])
 		s.addDeliveryCheck(name, recommended[name])
 		s.addFastFailover(name, recommended[name])
-		s.addLiveMoves(name, recommended[name])
+		s.addLiveMoves(name, recommended[name], testCommand)
 	}
 	hasLiveMovesFlag := s.setup.LiveMoves
 	resultMovesLive := hasLiveMovesFlag // An agent's file does not show whether its edges move clients live, so trust the flag.
@@ -85,36 +87,46 @@ func (s *Site) addFastFailover(upstream string, settings survey.Settings) {
 	}
 }
 
-// addLiveMoves sets move: live, and adds a live_move section unless the operator has written one or EMQX has durable sessions.
-func (s *Site) addLiveMoves(upstream string, settings survey.Settings) {
+// addLiveMoves sets move: live, and the keys of live_move if the nodes were tested.
+func (s *Site) addLiveMoves(upstream string, settings survey.Settings, testCommand string) {
 	if settings.LiveMove == nil {
 		return
 	}
 	u := s.Config().Upstreams[upstream]
 	if !u.MovesLive() {
 		u.Move = "live"
-		s.edge.set(upstreamPath(upstream, "move"), u.Move, settings.MoveComment())
-	}
-	hasSection := u.LiveMove != configs.LiveMove{}
-	if settings.DurableSessions {
-		if hasSection {
-			s.say("warning: upstream %s has live_move, which delays wills by up to 10 minutes with durable sessions: remove that section", upstream)
+		comment := settings.MoveComment()
+		if settings.Untested {
+			comment = "more devices stay connected in a drain after: " + testCommand
 		}
-		return
+		s.edge.set(upstreamPath(upstream, "move"), u.Move, comment)
 	}
-	if !hasSection {
-		grace := `"off"`
-		if settings.LiveMove.Grace != configs.Off {
-			grace = settings.LiveMove.Grace.String()
-		}
-		s.edge.set(upstreamPath(upstream, "live_move", "translate"), "true", starter.TranslateComment)
-		s.edge.set(upstreamPath(upstream, "live_move", "grace"), grace, settings.LiveMoveComment)
+	if settings.DurableSessions && u.LiveMove != (configs.LiveMove{}) {
+		s.say("warning: upstream %s has live_move, which delays wills by up to 10 minutes with durable sessions: remove that section", upstream)
 	}
-	operatorDisabledGrace := u.LiveMove.Grace == configs.Off // Off is not the zero value.
-	if operatorDisabledGrace && settings.LiveMove.Grace != configs.Off {
-		s.say(`upstream %s has grace: "off", so its clean sessions would reconnect in a drain: change that to grace: %v`, upstream, settings.LiveMove.Grace)
+	if settings.HasLiveMoveSection() {
+		s.addLiveMoveKeys(upstream, u.LiveMove, settings)
 	}
-	if s.setup.SessionExpiry != "" {
-		s.edge.set(upstreamPath(upstream, "live_move", "session_expiry"), s.setup.SessionExpiry, "must equal EMQX's mqtt.session_expiry_interval")
+}
+
+// addLiveMoveKeys adds the section live_move. In a present section, it changes only what the flags ask for and what does harm.
+func (s *Site) addLiveMoveKeys(upstream string, present configs.LiveMove, settings survey.Settings) {
+	set := func(key, value, comment string) { s.edge.set(upstreamPath(upstream, "live_move", key), value, comment) }
+	isNew, canTranslate := present == configs.LiveMove{}, settings.LiveMove.Translate
+	switch {
+	case isNew && canTranslate:
+		set("translate", "true", starter.TranslateComment)
+	case isNew || present.Translate && !canTranslate:
+		set("translate", "false", starter.NoTranslateComment)
+	}
+	if present.SessionExpiry != 0 && !canTranslate {
+		set("session_expiry", "0s", "") // Otherwise `mqedge check` would advise turning translate on again.
+	}
+	hasUnwrittenGrace := present.Translate && present.Grace == 0 // It means 1s.
+	if isNew || hasUnwrittenGrace || s.setup.Grace != "" {
+		set("grace", s.setup.GraceValue(), settings.GraceComment())
+	}
+	if s.setup.SessionExpiry != "" && canTranslate {
+		set("session_expiry", s.setup.SessionExpiry, "must equal EMQX's mqtt.session_expiry_interval")
 	}
 }

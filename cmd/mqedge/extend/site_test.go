@@ -23,7 +23,7 @@ func extendFile(t *testing.T, text string, setup starter.Setup, settings survey.
 	}
 	say := func(format string, args ...any) { results["said"] += fmt.Sprintf(format, args...) }
 	site := must.Value(Open(filepath.Join(dir, "mqedge.yaml"), setup, say))(t)
-	site.AddSettings(map[string]survey.Settings{"brokers": settings})
+	site.AddSettings(map[string]survey.Settings{"brokers": settings}, "mqedge init --from mqedge.yaml --live-moves")
 	isRemote := func(address string) bool {
 		return !strings.HasPrefix(address, "127.") && !strings.HasPrefix(address, "self.")
 	}

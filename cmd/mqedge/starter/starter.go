@@ -34,10 +34,21 @@ const OnDownComment = "fast failover; EMQX needs node.dist_net_ticktime = " + Ti
 const DurableComment = "without live_move, which delays wills by up to 10 minutes in EMQX 5 with durable sessions"
 
 // TranslateComment is the comment for live_move.translate.
-const TranslateComment = "EMQX sees devices of MQTT 3 as MQTT 5 clients, so its mqtt.ignore_loop_deliver stops working"
+const TranslateComment = "EMQX sees devices of MQTT 3 as MQTT 5 clients, so that they can move too"
 
-// TranslateWarning is what a command says when it has written live_move.translate. No command tests the nodes for that setting of EMQX.
-const TranslateWarning = "If EMQX has mqtt.ignore_loop_deliver = true, remove translate, or MQTT 3 devices will receive their own messages."
+// NoTranslateComment says why a live_move section does not translate.
+const NoTranslateComment = "translate would stop EMQX's mqtt.ignore_loop_deliver from working"
+
+// GraceComment returns the comment for live_move.grace. isNeeded says that the nodes end a clean session in a takeover.
+func GraceComment(isOn, isNeeded bool) string {
+	switch {
+	case isOn:
+		return "with a grace, wills come later, and shared subscriptions can lose messages when a worker stops"
+	case isNeeded:
+		return "clean sessions reconnect in a drain; grace: 1s moves them live, but can lose messages of shared subscriptions"
+	}
+	return "these nodes need no grace; with EMQX 6, clean sessions would reconnect in a drain"
+}
 
 // SidecarAdmin is the admin address of a sidecar. Another mqedge on the same host may have the default one.
 const SidecarAdmin = "127.0.0.1:9902"
@@ -72,10 +83,16 @@ type Setup struct {
 	Cert, Key       string // Without them, the listener has no TLS.
 	TestCertificate bool
 
-	LiveMoves       bool
-	NeedsGrace      bool   // The nodes would end a clean session in a live move, which live_move.grace prevents.
-	DurableSessions bool   // The nodes run EMQX 5 with durable sessions, and must not get live_move.
-	SessionExpiry   string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
+	LiveMoves     bool
+	SessionExpiry string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
+	Grace         string // The live_move.grace that the operator asks for; "" is off.
+
+	// These come from testing the nodes for live moves.
+	LiveMoveSection bool   // The nodes were tested, and can have live_move.
+	Translate       bool   // They do not have mqtt.ignore_loop_deliver.
+	NeedsGrace      bool   // They would end a clean session in a live move, which live_move.grace prevents.
+	DurableSessions bool   // They run EMQX 5 with durable sessions, and must not get live_move.
+	TestCommand     string // The command that tests the nodes later, and adds the keys for live moves that the file lacks.
 
 	FastFailover bool // The clients of a node that is down are disconnected.
 
@@ -102,15 +119,20 @@ func (s Setup) EndpointNodes() []string {
 	return names
 }
 
+// GraceValue returns live_move.grace as YAML. The key is never left out, because with translate that would mean 1s.
+func (s Setup) GraceValue() string { return cmp.Or(s.Grace, `"off"`) }
+
 func (s Setup) render(name string) []byte {
 	var file bytes.Buffer
 	functions := template.FuncMap{
 		"value": Value, "host": hostOf, "port": portOf,
-		"sidecarAdmin":     func() string { return SidecarAdmin },
-		"agentAdmin":       func() string { return AgentAdmin },
-		"durableComment":   func() string { return DurableComment },
-		"translateComment": func() string { return TranslateComment },
-		"onDownComment":    func() string { return OnDownComment },
+		"sidecarAdmin":       func() string { return SidecarAdmin },
+		"agentAdmin":         func() string { return AgentAdmin },
+		"durableComment":     func() string { return DurableComment },
+		"translateComment":   func() string { return TranslateComment },
+		"noTranslateComment": func() string { return NoTranslateComment },
+		"graceComment":       GraceComment,
+		"onDownComment":      func() string { return OnDownComment },
 	}
 	t := template.Must(template.New("").Funcs(functions).ParseFS(templates, "*.tmpl"))
 	if err := t.ExecuteTemplate(&file, name, s); err != nil {

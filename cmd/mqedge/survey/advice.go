@@ -3,13 +3,16 @@ package survey
 import (
 	"cmp"
 	"context"
+	"fmt"
+
+	"github.com/mqedge/mqedge/configs"
 )
 
 // settings returns the recommended settings that work for u, and prints how to get the others. u.ports is empty if u was not probed.
 func (u brokerUpstream) settings(ctx context.Context, o Options) Settings {
 	var s Settings
 	switch c := u.cluster(o); {
-	case c.isSingleNode():
+	case c.isSingleNode() && !(o.LiveMoves && u.config.MovesLive()): // init writes move: live for a single node too.
 		o.Say("upstream %s has only one node, so it gets neither the delivery check nor live moves", u.name)
 	case !u.config.SharedSessions:
 		o.Say("upstream %s has shared_sessions: false, so it gets neither the delivery check nor live moves", u.name)
@@ -20,11 +23,23 @@ func (u brokerUpstream) settings(ctx context.Context, o Options) Settings {
 	return s
 }
 
+// addUntestedLiveMoves gives move: live to an upstream at which nothing responds, if the operator has asked for live moves.
+func (u brokerUpstream) addUntestedLiveMoves(o Options, s *Settings) {
+	c := u.cluster(o)
+	maybeCluster := u.config.SharedSessions && !c.isSingleNode() && !c.keepsClientsTogether
+	if o.LiveMoves && (maybeCluster || u.config.MovesLive()) {
+		s.LiveMove = &configs.LiveMove{}
+		c.leaveUntested(s, fmt.Errorf("no endpoint of upstream %s responds", u.name))
+	}
+}
+
 func (u brokerUpstream) cluster(o Options) cluster {
 	o.Login = o.Login.orCheckLogin(u.config)
 	c := cluster{
 		options:              o,
 		probed:               len(u.ports) > 0,
+		ports:                u.ports,
+		announced:            len(o.Announced[u.name]) > 0,
 		nodes:                onePerNode(responding(u.ports)),
 		size:                 len(onePerNode(u.ports)),
 		discovered:           u.config.Discovers(),

@@ -22,7 +22,7 @@ type brokerUpstream struct {
 	name      string
 	config    *configs.Upstream
 	webSocket bool
-	ports     []Port // In the order of the endpoints. The addresses from the DNS follow.
+	ports     []Port // In the order of the endpoints. Discovered addresses follow.
 }
 
 // surveyKey identifies an upstream by its endpoints and how they are reached. The upstream's name would not do: the file is imported again
@@ -32,7 +32,8 @@ func surveyKey(u brokerUpstream) string {
 	for _, e := range u.config.Endpoints {
 		addresses = append(addresses, e.Address)
 	}
-	return fmt.Sprintf("%q %+v %s %+v %q %t", addresses, u.config.DNS, u.config.SendProxy, u.config.TLS, u.config.SourceAddresses, u.webSocket)
+	sources := fmt.Sprintf("%q %+v %q %+v", addresses, u.config.DNS, u.config.Gossip, u.config.Kubernetes)
+	return fmt.Sprintf("%s %s %+v %q %t", sources, u.config.SendProxy, u.config.TLS, u.config.SourceAddresses, u.webSocket)
 }
 
 // mqttUpstreams returns the upstreams of the MQTT listeners and of the undecided listeners, sorted by name. A listener is undecided if the
@@ -70,24 +71,32 @@ func probeUpstreams(ctx context.Context, o Options, upstreams []brokerUpstream) 
 	}
 	say("asking the endpoints of the listeners that may be MQTT, with at most one failing login for each host:")
 	var targets []target
-	var keys []string // The surveyKey of each target's upstream.
+	var keys []string  // The surveyKey of each target's upstream.
+	var nodes []string // The announced node of each target, or "".
 	for _, u := range upstreams {
 		if slices.Contains(keys, surveyKey(u)) {
 			continue
 		}
 		addresses := addressesToProbe(ctx, u.config)
+		for _, address := range slices.Sorted(maps.Keys(o.Announced[u.name])) {
+			if !slices.Contains(addresses, address) {
+				addresses = append(addresses, address)
+			}
+		}
 		if len(addresses) == 0 {
-			say("  upstream %s is not asked, because neither the file nor the system's resolver gives an address for it", u.name)
+			say("  upstream %s is not asked, because no address is known for it", u.name)
 			continue
 		}
 		say("  upstream %s: %s", u.name, admin.Printable(strings.Join(addresses, ", ")))
 		for _, address := range addresses {
 			targets = append(targets, target{Address: address, Upstream: u.config, WebSocket: u.webSocket, Login: o.Login.orCheckLogin(u.config)})
+			nodes = append(nodes, o.Announced[u.name][address])
 			keys = append(keys, surveyKey(u))
 		}
 	}
 	found := make(Brokers)
 	for i, port := range probeTargets(ctx, targets) {
+		port.Node = nodes[i]
 		found[keys[i]] = append(found[keys[i]], port)
 		if port.Failure != "" {
 			say("%s: %s", admin.Printable(port.Address), admin.Printable(port.Failure))
@@ -95,7 +104,7 @@ func probeUpstreams(ctx context.Context, o Options, upstreams []brokerUpstream) 
 	}
 	for _, u := range upstreams {
 		if ports := found[surveyKey(u)]; len(ports) > 0 && !leadToBrokers(ports) {
-			say("upstream %s is not known to lead to brokers, so nothing is added to it; if it should, repeat this command when they respond", u.name)
+			say("upstream %s is not known to lead to brokers, so it gets nothing that needs a test; if it should, repeat this command when they respond", u.name)
 		}
 	}
 	return found

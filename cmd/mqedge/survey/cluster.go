@@ -15,10 +15,12 @@ import (
 type cluster struct {
 	options Options
 	probed  bool   // The nodes were contacted.
+	ports   []Port // All that were contacted.
 	nodes   []Port // One port of each node that responds.
 	size    int    // The number of known nodes, including those that do not respond.
 
 	discovered bool   // Nodes may appear that are not known yet.
+	announced  bool   // The running edge has named some of the nodes.
 	topic      string // The topic of the upstream's existing delivery check, or "".
 
 	// The upstream has hash_strict or balance: first, as independent brokers need. An import sets these keys if "the original", the nginx or
@@ -40,8 +42,8 @@ func (c cluster) settings(ctx context.Context) Settings {
 	check, trial := c.deliveryCheck(ctx)
 	s := Settings{Delivery: check, OneCluster: trial.works(), retryLogin: c.loginForRetry(trial, check)}
 	s.FastFailover = c.options.FastFailover && c.suitsFastFailover(check)
-	if c.options.LiveMoves && !trial.notOneCluster && c.suitsLiveMoves(ctx) {
-		c.addLiveMoves(ctx, &s)
+	if c.options.LiveMoves && !trial.notOneCluster {
+		c.addLiveMoves(ctx, &s, trial)
 	}
 	return s
 }
@@ -68,7 +70,7 @@ func (c cluster) deliveryCheck(ctx context.Context) (starter.DeliveryCheck, deli
 		trial := tryDelivery(ctx, c.say, c.nodes, c.topics())
 		trial.tried = true
 		return c.checkAfter(trial), trial
-	case c.probed:
+	case c.probed && !c.acceptsLoginAtAnnouncedNode():
 		c.say("the delivery check cannot be tried with one node; if the upstream is a cluster, remove the # before delivery")
 	case c.keepsClientsTogether:
 		c.say("the delivery check was not tried, and the brokers may be independent; if they are a cluster, remove the # before delivery")
@@ -79,6 +81,12 @@ func (c cluster) deliveryCheck(ctx context.Context) (starter.DeliveryCheck, deli
 		check = login.enabledCheck(c.topic)
 	}
 	return check, deliveryTrial{}
+}
+
+// acceptsLoginAtAnnouncedNode reports whether the only node that is announced so far accepts the operator's login. It must not then prevent
+// the check that an upstream gets before any node is announced.
+func (c cluster) acceptsLoginAtAnnouncedNode() bool {
+	return c.announced && !c.options.Login.IsAnonymous() && !AllNeedLogin(c.nodes)
 }
 
 // topics returns the topics to try. With hooks, it prefers a $SYS topic, whose messages EMQX does not pass to hook servers.
@@ -139,31 +147,6 @@ func (c cluster) suitsFastFailover(check starter.DeliveryCheck) bool {
 	}
 	if c.size == 2 && !c.discovered {
 		c.say("with two nodes, fast failover does not help in a partition, because neither is a majority")
-	}
-	return true
-}
-
-// suitsLiveMoves tests whether the nodes share their sessions. If that cannot be tested, it assumes so, because the operator has passed
-// --live-moves, unless the upstream keeps clients on one broker.
-func (c cluster) suitsLiveMoves(ctx context.Context) bool {
-	if len(c.nodes) > 1 && !AllNeedLogin(c.nodes) {
-		shared, err := testSharedSessions(ctx, c.nodes)
-		switch {
-		case shared:
-			return true
-		case err == nil:
-			c.say("the brokers do not take over each other's sessions, so they get no live moves; set shared_sessions: false")
-			return false
-		}
-	}
-	const untested = "cannot test whether the brokers share their sessions"
-	if c.keepsClientsTogether {
-		c.say("%s, and the original keeps clients on one of them, so they get no live moves", untested)
-		c.say("  If they are a cluster, remove the # before move and live_move.")
-		return false
-	}
-	if c.probed && !c.isSingleNode() {
-		c.say("%s; if they are no cluster, remove move and live_move", untested)
 	}
 	return true
 }

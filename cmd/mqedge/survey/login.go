@@ -73,7 +73,7 @@ func sayRules(say SayFunc, given Login, all []Settings) {
 	users := []string{given.Username}
 	needsAnonymousRules := false
 	for _, s := range all {
-		users = append(users, s.Delivery.Username)
+		users = append(users, s.Delivery.Username, s.TestLogin.Username)
 		if s.Delivery.Username == "" && s.Delivery.Topic == starter.HookSafeTopic {
 			needsAnonymousRules = true
 		}

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
 )
+
+// testLaterCommand adds live_move to a file whose name is not known, such as the output of an import.
+const testLaterCommand = "mqedge init --from FILE --live-moves"
 
 // Settings are the configuration keys that the survey recommends for an upstream.
 type Settings struct {
@@ -18,8 +20,10 @@ type Settings struct {
 
 	FastFailover bool // Set health.on_down to "close".
 
-	LiveMove        *configs.LiveMove // If it is not nil, the upstream also gets move: live.
-	LiveMoveComment string
+	LiveMove   *configs.LiveMove // If it is not nil, the upstream gets move: live, and this section unless it is empty.
+	NeedsGrace bool              // Without a grace, devices with a clean session reconnect in a drain.
+	Untested   bool              // LiveMove is empty, because not all nodes could be tested.
+	TestLogin  Login             // The login with which to test them later.
 	// DurableSessions means that the nodes behave as EMQX 5 with durable sessions, which publishes delayed wills only every 10 minutes.
 	// A live_move section gives wills a delay, so that a move does not publish them. So the upstream gets move: live without that section:
 	// LiveMove is empty, but not nil.
@@ -46,10 +50,23 @@ func (s Settings) DeliveryComment() string {
 
 // MoveComment returns the comment for move: live.
 func (s Settings) MoveComment() string {
-	if s.DurableSessions {
+	switch {
+	case s.DurableSessions:
 		return starter.DurableComment
+	case s.Untested:
+		return "more devices stay connected in a drain after: " + testLaterCommand
 	}
 	return "devices stay connected while their node is drained"
+}
+
+// HasLiveMoveSection reports whether the upstream gets the section live_move.
+func (s Settings) HasLiveMoveSection() bool {
+	return s.LiveMove != nil && *s.LiveMove != configs.LiveMove{}
+}
+
+// GraceComment returns the comment for live_move.grace.
+func (s Settings) GraceComment() string {
+	return starter.GraceComment(s.LiveMove.Grace != configs.Off, s.NeedsGrace)
 }
 
 // translatesMQTT3 reports whether the settings have live_move.translate, with which EMQX sees MQTT 3 devices as MQTT 5 clients.
@@ -62,8 +79,12 @@ func (s Settings) applyTo(name string, u *configs.Upstream, comments map[string]
 		u.Move, u.LiveMove = "live", *s.LiveMove
 		comments["upstreams."+name+".move"] = s.MoveComment()
 	}
-	if s.translatesMQTT3() {
-		comments["upstreams."+name+".live_move"] = convert.TranslateComment + "; " + s.LiveMoveComment
+	if s.HasLiveMoveSection() {
+		comment := s.GraceComment()
+		if !s.LiveMove.Translate {
+			comment = starter.NoTranslateComment + "; " + comment
+		}
+		comments["upstreams."+name+".live_move"] = comment
 	}
 	// Upstreams that were imported from the same nginx or HAProxy block share this slice.
 	u.Endpoints = slices.Clone(u.Endpoints)

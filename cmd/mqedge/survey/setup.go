@@ -4,20 +4,19 @@ import (
 	"context"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
-	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // CompleteSetup adjusts s, the options from which `mqedge init` generates a configuration, to what works with the nodes at addresses.
-// ports has the results of [AskNodes], and is empty if the nodes were not probed. No port may have a Failure.
-func CompleteSetup(ctx context.Context, o Options, s *starter.Setup, addresses []string, ports []Port) {
+// ports has the results of [AskNodes], and is empty if the nodes were not probed. No port may have a Failure. It returns the findings.
+func CompleteSetup(ctx context.Context, o Options, s *starter.Setup, addresses []string, ports []Port) Settings {
 	usesAgentsOrDocker := s.Discovers()
 	c := cluster{options: o, size: len(addresses), discovered: s.DNS || usesAgentsOrDocker}
 	if len(ports) > 0 {
 		if !o.Login.IsAnonymous() && !s.DNS {
 			s.EMQXNames = fetchNodeNames(ctx, o.Say, ports)
 		}
-		c.nodes = onePerNode(ports)
+		c.ports, c.nodes = ports, onePerNode(ports)
 		c.size, c.probed = len(c.nodes), true
 	}
 	settings := c.settings(ctx)
@@ -25,9 +24,9 @@ func CompleteSetup(ctx context.Context, o Options, s *starter.Setup, addresses [
 	s.FastFailover = settings.FastFailover
 	s.LiveMoves = settings.LiveMove != nil
 	s.DurableSessions = settings.DurableSessions
-	hasLiveMoveOptions := settings.translatesMQTT3() // The survey sets translate whenever it writes live_move.
-	s.NeedsGrace = hasLiveMoveOptions && settings.LiveMove.Grace != configs.Off
+	s.LiveMoveSection, s.Translate, s.NeedsGrace = settings.HasLiveMoveSection(), settings.translatesMQTT3(), settings.NeedsGrace
 	sayNextSteps(o, []Settings{settings})
+	return settings
 }
 
 // fetchNodeNames asks EMQX for the name of each port's node. It stores the names that it gets in [Port.Node], and returns them by address.

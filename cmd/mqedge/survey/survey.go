@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
-	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
 )
 
@@ -20,10 +19,14 @@ type Options struct {
 	FastFailover  bool
 	LiveMoves     bool
 	SessionExpiry string // EMQX's mqtt.session_expiry_interval as a valid duration; "" if it is not known.
+	Grace         string // The live_move.grace that the operator asks for, as a valid duration; "" is off.
 	Hooks         bool   // EMQX will call hooks, even if the configuration has none.
 	Offline       bool   // [Recommend] contacts nothing.
 
 	NodePorts [][]int // Groups of port numbers that are one node on each host, in case EMQX does not report its node names.
+
+	// Announced has the endpoints that a running edge has discovered: by upstream, the name of the node at each address.
+	Announced map[string]map[string]string
 
 	// AdviseRetry tells the operator how to ask the brokers again, after a survey has found something that prevents the delivery check,
 	// such as a missing login. The advice differs by command: import can be repeated, but init refuses to overwrite the files that it has
@@ -35,7 +38,8 @@ type Options struct {
 //
 //   - An MQTT upstream that cannot be probed, offline or because its endpoints are discovered, gets untested settings. They add the
 //     delivery check only if there is a login.
-//   - An upstream at which no broker responds, or that has TLS passthrough, gets at most node names: see [Settings.OnlyNodes].
+//   - An upstream at which no broker responds, or that has TLS passthrough, gets at most node names (see [Settings.OnlyNodes]).
+//     The former also gets move: live on request.
 func Recommend(ctx context.Context, c *configs.Config, o Options) map[string]Settings {
 	var found Brokers
 	if !o.Offline {
@@ -44,9 +48,14 @@ func Recommend(ctx context.Context, c *configs.Config, o Options) map[string]Set
 	o.Hooks = o.Hooks || len(hookSections(c)) > 0
 	all := found.recommend(ctx, o, c)
 	for _, u := range mqttUpstreams(c, nil) {
-		if probed := len(found[surveyKey(u)]) > 0; !probed {
+		switch ports := found[surveyKey(u)]; {
+		case len(ports) == 0:
 			settings := u.settings(ctx, o)
 			settings.Nodes = all[u.name].Nodes
+			all[u.name] = settings
+		case o.LiveMoves && !haveBroker(ports) && !haveOther(ports):
+			settings := all[u.name]
+			u.addUntestedLiveMoves(o, &settings)
 			all[u.name] = settings
 		}
 	}
@@ -71,6 +80,9 @@ func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, com
 			hooks.HideTakeovers = true
 			o.Say("With hide_takeovers, hook servers do not get the disconnect of a live move, which would make the device look offline.")
 		}
+	}
+	if slices.ContainsFunc(slices.Collect(maps.Values(all)), func(s Settings) bool { return s.Untested }) {
+		o.Say("More devices can move live once the nodes are tested. To do that later, run: %s", testLaterCommand)
 	}
 	sayFinalAdvice(o, all)
 	o.Say("")
@@ -100,9 +112,6 @@ func sayFinalAdvice(o Options, all map[string]Settings) {
 	switch {
 	case haveLiveMoves(all):
 		translates := slices.ContainsFunc(slices.Collect(maps.Values(all)), Settings.translatesMQTT3)
-		if translates {
-			o.Say(starter.TranslateWarning)
-		}
 		o.Say("With live moves, whatever tracks presence must ignore the reason takenover.")
 		if translates && o.SessionExpiry == "" {
 			o.Say("Some persistent sessions of MQTT 3 reconnect in a drain, unless you add --session-expiry.")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
@@ -56,48 +57,67 @@ func TestAnUpstreamIsAskedWithTheLoginAndTheTopicOfItsCheck(t *testing.T) {
 	}
 }
 
-// Mosquitto ends a clean session in a takeover just as EMQX 6 does, so that test does not show which broker it is.
-func TestOnlyAnUntestedBrokerGetsAdviceAboutEMQX6(t *testing.T) {
-	node := must.Value(broker.NewCluster().Start(broker.Options{Version: broker.EMQX63}))(t)
-	defer node.Close()
-	nodes := probeTargets(t.Context(), []target{{Address: node.Addr(), Upstream: parse(t, `send_proxy: "off", endpoints: ['127.0.0.1:1']`).Upstreams["emqx"]}})
-	advice := func(nodes []Port) string {
-		var said strings.Builder
-		say := func(format string, args ...any) { fmt.Fprintf(&said, format+"\n", args...) }
-		cluster{options: Options{Say: say}, nodes: nodes}.testSessions(t.Context())
-		return said.String()
+func TestLiveMoveIsRecommendedOnlyAsEveryNodeWasTested(t *testing.T) {
+	allowOnly := func(prefix string) broker.Options {
+		return broker.Options{Authorize: func(_ broker.Client, filter string) byte {
+			if strings.HasPrefix(filter, prefix) {
+				return 0
+			}
+			return packets.ErrNotAuthorized.Code
+		}}
 	}
-	if got := advice(nodes); !strings.Contains(got, "need grace: 1s") || strings.Contains(got, "EMQX 6") {
-		t.Errorf("the advice for a tested broker is %q, want the grace without a version", got)
-	}
-	if got := advice(nil); !strings.Contains(got, graceUntested) || !strings.Contains(got, durableUntested) {
-		t.Errorf("the advice for an untested broker is %q, want both conditional warnings", got)
+	var ordinary broker.Options
+	six := broker.Options{Version: broker.EMQX63}
+	translated, untested := configs.LiveMove{Translate: true, Grace: configs.Off}, configs.LiveMove{}
+	for name, c := range map[string]struct {
+		first, second broker.Options
+		secondIsDown  bool
+		grace         string
+		want          configs.LiveMove
+	}{
+		"default settings":           {want: translated},
+		"one node ignores loops":     {second: broker.Options{IgnoreLoopDeliver: true}, want: configs.LiveMove{Grace: configs.Off}},
+		"EMQX 6":                     {first: six, second: six, want: translated},
+		"EMQX 6 with --grace":        {first: six, second: six, grace: "1s", want: configs.LiveMove{Translate: true, Grace: time.Second}},
+		"an ACL that refuses $SYS":   {first: ordinary, second: allowOnly("mqedge/"), want: translated},
+		"one node refuses the topic": {first: ordinary, second: allowOnly("devices/"), want: untested},
+		"one node is down":           {secondIsDown: true, grace: "1s", want: untested},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodes := broker.NewCluster()
+			a, b := must.Value(nodes.Start(c.first))(t), must.Value(nodes.Start(c.second))(t)
+			defer a.Close()
+			defer b.Close()
+			second := b.Addr()
+			if c.secondIsDown {
+				second = "127.0.0.1:1"
+			}
+			config := parse(t, fmt.Sprintf(`send_proxy: "off", endpoints: [%q, %q]`, a.Addr(), second))
+			s := Recommend(t.Context(), config, Options{Say: t.Logf, AdviseRetry: func(Login) {}, LiveMoves: true, Grace: c.grace})["emqx"]
+			if s.LiveMove == nil || *s.LiveMove != c.want || s.Untested != (c.want == untested) {
+				t.Errorf("live_move is %+v, and untested is %t, want %+v", s.LiveMove, s.Untested, c.want)
+			}
+		})
 	}
 }
 
-func TestOnlyTranslateComesWithAWarningOfIgnoreLoopDeliver(t *testing.T) {
-	node := cluster{options: Options{Say: t.Logf}}
-	var translated Settings
-	node.addLiveMoves(t.Context(), &translated)
-	for name, c := range map[string]struct {
-		settings Settings
-		warns    bool
-	}{
-		"translate":        {translated, true},
-		"durable sessions": {Settings{LiveMove: &configs.LiveMove{}, DurableSessions: true}, false},
-		"no live moves":    {Settings{}, false},
-	} {
-		var said strings.Builder
-		say := func(format string, args ...any) { fmt.Fprintf(&said, format+"\n", args...) }
-		sayFinalAdvice(Options{Say: say}, map[string]Settings{"emqx": c.settings})
-		firstLine, _, _ := strings.Cut(said.String(), "\n")
-		if strings.Contains(firstLine, "mqtt.ignore_loop_deliver") != c.warns || strings.Contains(said.String(), "server_keepalive") {
-			t.Errorf("%s: the advice is %q, want ignore_loop_deliver first: %t, and no server_keepalive", name, said.String(), c.warns)
+func TestAnUpstreamThatDoesNotRespondGetsOnlyMoveLive(t *testing.T) {
+	config := parse(t, "endpoints: ['127.0.0.1:1', '127.0.0.1:2']")
+	s := Recommend(t.Context(), config, Options{Say: t.Logf, AdviseRetry: func(Login) {}, Login: suggestedLogin, LiveMoves: true})["emqx"]
+	if s.LiveMove == nil || s.HasLiveMoveSection() || !s.Untested || s.Delivery.On {
+		t.Errorf("the settings are %+v, want only move: live", s)
+	}
+}
+
+func TestTheLoopTestPublishesNothingThatOrdinarySubscribersGet(t *testing.T) {
+	node := must.Value(broker.NewCluster().Start(broker.Options{OnMessage: func(m broker.Message) {
+		if !strings.HasPrefix(m.Topic, "$SYS/mqedge/") || m.Retain {
+			t.Errorf("the survey has published %+v, want only messages below $SYS/mqedge that are not retained", m)
 		}
-		comments := map[string]string{}
-		c.settings.applyTo("emqx", &configs.Upstream{}, comments)
-		if comment := comments["upstreams.emqx.live_move"]; strings.Contains(comment, "ignore_loop_deliver") != c.warns {
-			t.Errorf("%s: the imported live_move has the comment %q, want ignore_loop_deliver: %t", name, comment, c.warns)
-		}
+	}}))(t)
+	defer node.Close()
+	config := parse(t, fmt.Sprintf(`send_proxy: "off", move: live, endpoints: [%q]`, node.Addr()))
+	if s := Recommend(t.Context(), config, Options{Say: t.Logf, AdviseRetry: func(Login) {}, LiveMoves: true})["emqx"]; !s.translatesMQTT3() {
+		t.Errorf("the settings are %+v, want translate", s)
 	}
 }
