@@ -42,6 +42,7 @@ func (u brokerUpstream) cluster(o Options) cluster {
 		announced:            len(o.Announced[u.name]) > 0,
 		nodes:                onePerNode(responding(u.ports)),
 		size:                 len(onePerNode(u.ports)),
+		hasGrace:             u.config.LiveMove.Grace != 0 && u.config.LiveMove.Grace != configs.Off,
 		discovered:           u.config.Discovers(),
 		keepsClientsTogether: u.config.HashStrict || u.config.Balance == "first",
 	}

@@ -21,6 +21,7 @@ type cluster struct {
 
 	discovered bool   // Nodes may appear that are not known yet.
 	announced  bool   // The running edge has named some of the nodes.
+	hasGrace   bool   // The operator has written a live_move.grace other than "off".
 	topic      string // The topic of the upstream's existing delivery check, or "".
 
 	// The upstream has hash_strict or balance: first, as independent brokers need. An import sets these keys if "the original", the nginx or

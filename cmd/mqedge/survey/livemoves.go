@@ -15,7 +15,7 @@ import (
 // The section live_move changes how EMQX treats devices all the time, and does harm with some of EMQX's settings. So it is recommended
 // only if every node has been tested. move: live alone suits every cluster.
 
-var errNotAsked = errors.New("the nodes were not asked")
+var errNotAsked = errors.New("they were not asked")
 
 // liveMoveFindings is what decides on the section live_move.
 type liveMoveFindings struct {
@@ -146,7 +146,7 @@ func (c cluster) fillLiveMove(s *Settings, found liveMoveFindings) {
 	switch {
 	case !s.NeedsGrace:
 		c.say("a test takeover has kept a clean session, so live moves need no grace")
-	case o.Grace == "":
+	case o.Grace == "" && !c.hasGrace:
 		c.say(`a test takeover has ended a clean session, so with grace: "off", devices with a clean session reconnect in a drain`)
 		c.say("  To move them live, write grace: 1s, or give init --grace 1s. Shared subscriptions can then lose messages when a worker stops.")
 	}
