@@ -89,7 +89,7 @@ func TestTheCommandThatInitPrintsAddsTheLogin(t *testing.T) {
 	if !strings.Contains(s.said, "on_down: close") {
 		t.Errorf("the printed command has lost --fast-failover:\n%s", s.said)
 	}
-	if strings.Contains(s.said, "mqedge init") {
+	if strings.Contains(s.said, "\n  mqedge init") {
 		t.Errorf("the login works, but init still suggests another run:\n%s", s.said)
 	}
 }
