@@ -158,7 +158,8 @@ func (h *dockerHost) followInit(t *testing.T, image, options string) {
 		"-v mqedge", "-v "+prefix, "NAME", prefix,
 	).Replace}
 	c.atEnd("docker logs NAME-edge; docker logs NAME-agent", "docker rm -f NAME-edge NAME-agent; docker volume rm NAME NAME-agent")
-	out := c.run("mkdir edge agent", `docker run --rm --network host --user "$(id -u)" -v "$PWD/edge:/etc/mqedge" IMAGE init --bind 0.0.0.0 --docker `+options)
+	out := c.run("mkdir edge agent", `docker run --rm --network host --user "$(id -u)" -v "$PWD/edge:/etc/mqedge" IMAGE `+
+		`init --bind 0.0.0.0 --docker `+options)
 
 	printed := regexp.MustCompile(`docker run --rm (.*)`).FindAllStringSubmatch(out, -1)
 	startAs := func(role string, command []string) {

@@ -85,6 +85,9 @@ func (r *emqxRig) initialize(t *testing.T) (output, file string) {
 	mustWrite(t, passwordFile, []byte(edgePassword))
 	args := []string{"--live-moves", "--session-expiry", "2h", "--username", edgeUser, "--password-file", passwordFile}
 	args = append(args, "--hooks", r.hookServers[0].addr+","+r.hookServers[1].addr)
+	if isEMQX6 := strings.Contains(r.nodes[0].version, " 6."); isEMQX6 {
+		args = append(args, "--grace", "1s") // Without it, clean sessions reconnect in a drain.
+	}
 	for _, n := range r.nodes {
 		args = append(args, n.host)
 	}

@@ -132,7 +132,8 @@ Exit codes:
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained")
 	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", sessionExpiryUsage)
 	cmd.Flags().StringVar(&s.Grace, "grace", "", graceUsage)
-	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "disconnect the devices of a node that hangs, so that they reconnect elsewhere")
+	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false,
+		"disconnect the devices of a node that hangs, so that they reconnect elsewhere")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
 	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents on the EMQX hosts announce the nodes to the edges at these `ADDRESSES`, separated by commas")
 	cmd.Flags().BoolVar(&s.Docker, "docker", false, "use the Docker containers on this host that have the label mqedge.service=emqx")

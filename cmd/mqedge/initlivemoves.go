@@ -56,7 +56,7 @@ func (r *initReport) liveMoveAdvice(file string, discovers bool) string {
 	if isRetryToo := r.retryLogin != nil && r.retryCommand(file) == "  "+r.liveMoveTest; isRetryToo {
 		return lack + "The init --from below tests the nodes, and adds live_move."
 	}
-	condition := "the nodes respond"
+	condition := "the nodes respond and allow the test"
 	if discovers {
 		condition = "the edge runs and lists all nodes"
 	}

@@ -137,7 +137,8 @@ func (r *initReport) printSummary(s starter.Setup, written []string) {
 		r.adviseAgents(s)
 	}
 	if slices.Contains(written, gossipKeyFile) {
-		r.adviseKeyAccess(slices.DeleteFunc(slices.Clone(written), func(name string) bool { return name != gossipKeyFile && name != testKeyFile })...)
+		isPublic := func(name string) bool { return name != gossipKeyFile && name != testKeyFile }
+		r.adviseKeyAccess(slices.DeleteFunc(slices.Clone(written), isPublic)...)
 	}
 	r.adviseGoingPublic(s)
 	if l, err := net.Listen("tcp", s.Bind); err != nil {

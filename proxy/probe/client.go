@@ -115,7 +115,8 @@ func (l Login) exchangeConnect(c *conn, stream io.ReadWriter) (*Client, error) {
 		level = mqtt.Level311
 	}
 	packet, err := mqtt.AppendConnect(nil, mqtt.Connect{
-		Level: level, CleanStart: !l.resume, SessionExpiry: l.sessionExpiry, KeepAlive: clientKeepAlive, ClientID: l.ClientID, Username: l.Username,
+		Level: level, CleanStart: !l.resume, SessionExpiry: l.sessionExpiry, KeepAlive: clientKeepAlive,
+		ClientID: l.ClientID, Username: l.Username,
 	}, l.Password)
 	if err != nil {
 		return nil, err

@@ -104,7 +104,8 @@ func probeUpstreams(ctx context.Context, o Options, upstreams []brokerUpstream) 
 	}
 	for _, u := range upstreams {
 		if ports := found[surveyKey(u)]; len(ports) > 0 && !leadToBrokers(ports) {
-			say("upstream %s is not known to lead to brokers, so it gets nothing that needs a test; if it should, repeat this command when they respond", u.name)
+			say("upstream %s is not known to lead to brokers, so it gets nothing that needs a test; "+
+				"if it should, repeat this command when they respond", u.name)
 		}
 	}
 	return found

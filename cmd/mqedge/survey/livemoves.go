@@ -31,7 +31,8 @@ func (c cluster) addLiveMoves(ctx context.Context, s *Settings, trial deliveryTr
 		c.say("the brokers do not take over each other's sessions, so they get no live moves; set shared_sessions: false")
 		return
 	case err != nil && c.keepsClientsTogether:
-		c.say("cannot test whether the brokers share their sessions, and the original keeps clients on one of them, so they get no live moves")
+		c.say("cannot test whether the brokers share their sessions, and the original keeps clients on one of them, " +
+			"so they get no live moves")
 		c.say("  If they are a cluster, remove the # before move.")
 		return
 	}
@@ -148,10 +149,11 @@ func (c cluster) fillLiveMove(s *Settings, found liveMoveFindings) {
 		c.say("a test takeover has kept a clean session, so live moves need no grace")
 	case o.Grace == "" && !c.hasGrace:
 		c.say(`a test takeover has ended a clean session, so with grace: "off", devices with a clean session reconnect in a drain`)
-		c.say("  To move them live, write grace: 1s, or give init --grace 1s. Shared subscriptions can then lose messages when a worker stops.")
+		c.say("  To move them live, write grace: 1s, or give init --grace 1s.")
+		c.say("  Shared subscriptions can then lose messages when a worker stops.")
 	}
 	if found.ignoresLoops {
-		c.say("the nodes have mqtt.ignore_loop_deliver, so they get no translate, with which MQTT 3 devices would receive their own messages")
+		c.say("the nodes have mqtt.ignore_loop_deliver, so they get no translate, which would send MQTT 3 devices their own messages")
 		c.say("  MQTT 3 devices reconnect in a drain, unless they use 3.1.1 with a persistent session and no will.")
 	}
 	switch {

@@ -117,7 +117,8 @@ func TestTheLoopTestPublishesNothingThatOrdinarySubscribersGet(t *testing.T) {
 	}}))(t)
 	defer node.Close()
 	config := parse(t, fmt.Sprintf(`send_proxy: "off", move: live, endpoints: [%q]`, node.Addr()))
-	if s := Recommend(t.Context(), config, Options{Say: t.Logf, AdviseRetry: func(Login) {}, LiveMoves: true})["emqx"]; !s.translatesMQTT3() {
+	s := Recommend(t.Context(), config, Options{Say: t.Logf, AdviseRetry: func(Login) {}, LiveMoves: true})["emqx"]
+	if !s.translatesMQTT3() {
 		t.Errorf("the settings are %+v, want translate", s)
 	}
 }
