@@ -67,8 +67,9 @@ func newComposeProject(t *testing.T, role string, c *cluster, local *strings.Rep
 		p.edit(file, local)
 	}
 	mustWrite(t, filepath.Join(p.dir, "gossip.keys"), []byte(c.keys))
+	const forEMQX = "EMQX_COOKIE=unused\nEMQX_SEEDS=unused\nEMQX_DASHBOARD__DEFAULT_PASSWORD=unused\n"
 	mustWrite(t, filepath.Join(p.dir, ".env"),
-		fmt.Appendf(nil, "HOST_IP=%s1\nEDGES=%[1]s1:7946\nDOCKER_GID=999\nEMQX_COOKIE=unused\nEMQX_SEEDS=unused\n", c.net))
+		fmt.Appendf(nil, "HOST_IP=%s1\nEDGES=%[1]s1:7946\nDOCKER_GID=999\n%s", c.net, forEMQX))
 	p.run("chmod -R a+rX .")
 	p.atEnd("docker compose --profile spare logs --tail 30", "docker compose --profile spare down -v -t 1")
 	return p

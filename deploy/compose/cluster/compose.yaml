@@ -1,5 +1,5 @@
 # Three EMQX nodes with mqedge in front: what an HAProxy does in EMQX's own compose file, and TLS, real client addresses, and drains.
-# README.md has the three commands before `docker compose up -d`.
+# README.md has the commands before `docker compose up -d`.
 
 x-emqx: &emqx
   image: emqx/emqx:5.8.9 # from 5.9, a cluster needs EMQX_LICENSE__KEY
@@ -8,6 +8,8 @@ x-emqx: &emqx
     EMQX_CLUSTER__DISCOVERY_STRATEGY: static
     EMQX_CLUSTER__STATIC__SEEDS: "[emqx@node1.emqx.local,emqx@node2.emqx.local,emqx@node3.emqx.local]"
     EMQX_NODE__COOKIE: ${EMQX_COOKIE:?a secret word for the cluster}
+    EMQX_DASHBOARD__DEFAULT_PASSWORD: >-
+      ${EMQX_DASHBOARD__DEFAULT_PASSWORD:?a password for the dashboard of EMQX. To serve other hosts, also set LISTEN_IP as in README.md}
     # Every connection has a PROXY header: no port of EMQX is published, and only mqedge is on its network.
     EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL: "true"
     EMQX_LISTENERS__WS__DEFAULT__PROXY_PROTOCOL: "true"
@@ -45,12 +47,12 @@ services:
   mqedge: # starts at once, and is healthy once it has reached a node
     image: mqedge:latest
     restart: unless-stopped
-    ports:
-      - "1883:1883"
-      - "8883:8883"
-      - "8083:8083"
-      - "8084:8084"
-      - "18083:18083"
+    ports: # a new EMQX admits every device, so only this host can connect until .env has LISTEN_IP
+      - "${LISTEN_IP:-127.0.0.1}:1883:1883"
+      - "${LISTEN_IP:-127.0.0.1}:8883:8883"
+      - "${LISTEN_IP:-127.0.0.1}:8083:8083"
+      - "${LISTEN_IP:-127.0.0.1}:8084:8084"
+      - "127.0.0.1:18083:18083"
       - "127.0.0.1:9901:9901"
     volumes:
       - ./mqedge:/etc/mqedge:ro # the folder, not the file: an editor that writes a new file would leave the old one mounted

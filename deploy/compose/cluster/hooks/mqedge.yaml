@@ -22,5 +22,4 @@ upstreams:
         - {name: client.authenticate}
         - {name: client.authorize}
         - {name: message.publish}
-      state_file: /var/lib/mqedge/exhook.json
       #hedge_after: 200ms           # optional: saves logins at a server that hangs, but adds load; not for one-time passwords

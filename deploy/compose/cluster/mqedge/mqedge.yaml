@@ -3,7 +3,6 @@
 admin:
   bind: 0.0.0.0:9901                # compose.yaml publishes it on the host's loopback
   token_file: /secrets/admin.token
-  protect_reads: false              # with true, add a read_token_file for Prometheus
 
 listeners:
   mqtt:

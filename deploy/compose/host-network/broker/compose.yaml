@@ -3,17 +3,22 @@
 #
 # Every instance has its ports, and a number of its own in the name: the ports between the nodes follow from it.
 # `mqedge doctor` on this host finds two that want the same, and those that outgoing connections may take.
+#
+# A new EMQX admits every device, so it listens on loopback, where no edge uses it, until .env has LISTEN_IP.
 
 x-emqx: &emqx
   image: emqx/emqx:5.8.9 # from 5.9, a cluster needs EMQX_LICENSE__KEY
   network_mode: host
   restart: always
+  depends_on: [agent] # `docker compose down` stops the agent last, so it can tell the edges that EMQX stops
   stop_grace_period: 60s
   ulimits:
     nofile: {soft: 524288, hard: 524288} # rootless Docker usually refuses more
 
 x-environment: &environment
   EMQX_NODE__COOKIE: ${EMQX_COOKIE:?a secret word for the cluster}
+  EMQX_DASHBOARD__DEFAULT_PASSWORD: >-
+    ${EMQX_DASHBOARD__DEFAULT_PASSWORD:?a password for the dashboard of EMQX. To serve other hosts, also set LISTEN_IP as in README.md}
   EMQX_RPC__PORT_DISCOVERY: stateless # else every instance wants 5369
   EMQX_CLUSTER__DISCOVERY_STRATEGY: static
   EMQX_CLUSTER__STATIC__SEEDS: ${EMQX_SEEDS:?such as [emqx1@10.0.0.11,emqx2@10.0.0.11,emqx1@10.0.0.12]}
@@ -28,8 +33,8 @@ services:
     environment:
       <<: *environment
       EMQX_NODE_NAME: emqx1@${HOST_IP:?the address of this host that others use}
-      EMQX_LISTENERS__TCP__DEFAULT__BIND: '"0.0.0.0:21871"'
-      EMQX_DASHBOARD__LISTENERS__HTTP__BIND: "18083"
+      EMQX_LISTENERS__TCP__DEFAULT__BIND: '"${LISTEN_IP:-127.0.0.1}:21871"'
+      EMQX_DASHBOARD__LISTENERS__HTTP__BIND: '"127.0.0.1:18083"'
     volumes: ["emqx1:/opt/emqx/data"]
     labels: {mqedge.service: emqx, mqedge.port: "21871", mqedge.check: mqtt}
   emqx2:
@@ -37,8 +42,8 @@ services:
     environment:
       <<: *environment
       EMQX_NODE_NAME: emqx2@${HOST_IP}
-      EMQX_LISTENERS__TCP__DEFAULT__BIND: '"0.0.0.0:21872"'
-      EMQX_DASHBOARD__LISTENERS__HTTP__BIND: "28083"
+      EMQX_LISTENERS__TCP__DEFAULT__BIND: '"${LISTEN_IP:-127.0.0.1}:21872"'
+      EMQX_DASHBOARD__LISTENERS__HTTP__BIND: '"127.0.0.1:28083"'
     volumes: ["emqx2:/opt/emqx/data"]
     labels: {mqedge.service: emqx, mqedge.port: "21872", mqedge.check: mqtt}
 

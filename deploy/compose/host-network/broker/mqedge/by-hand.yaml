@@ -1,6 +1,6 @@
 # The same without Docker's socket, which is as good as root: every instance is written down. In compose.yaml, the agent then has
 #   command: [run, -c, /etc/mqedge/by-hand.yaml]
-# and neither the socket under volumes nor group_add.
+# and neither the socket under volumes nor group_add. It finds the instances only once .env has LISTEN_IP.
 
 admin:
   bind: 127.0.0.1:9911

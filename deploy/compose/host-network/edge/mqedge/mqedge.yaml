@@ -21,4 +21,4 @@ gossip:
   join: ["${EDGES}"]
   key_file: /run/secrets/gossip.keys
   allow: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16] # the network of your hosts
-  state_file: /var/lib/mqedge/gossip.json # so that a restart begins with what was known
+  state_file: /var/lib/mqedge/gossip.json # a container of commit 021041bf hands its connections only to one with the same state file
