@@ -25,6 +25,7 @@ func (n *namespace) install(args ...string) {
 	n.t.Helper()
 	n.createCertificate()
 	n.kubectl("create", "secret", "generic", "emqx-cookie", "--from-literal", "cookie="+rand.Text())
+	n.kubectl("create", "secret", "generic", "emqx-dashboard", "--from-literal", "EMQX_DASHBOARD__DEFAULT_PASSWORD=pw-"+rand.Text())
 	n.apply(n.testdata("hookservers.yaml"))
 	n.apply(strings.ReplaceAll(n.kubectl("kustomize", "testdata/emqx"), ".default.svc", "."+n.name+".svc"))
 	n.must(n.helm("install", args...))

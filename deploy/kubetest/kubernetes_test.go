@@ -145,8 +145,10 @@ func rollHookServers(s *scenario) {
 	s.note("longest wait for a login", longestWait(events).Round(time.Millisecond))
 }
 
+// rollBrokers turns on rebalancing, which is not a default, and measures it too.
 func rollBrokers(s *scenario, move string) {
-	s.install("--set", "edge.config.upstreams.emqx.move="+move)
+	const upstream = "edge.config.upstreams.emqx."
+	s.install("--set", upstream+"move="+move, "--set", upstream+"rebalance.disconnects_per_second=50")
 	rollout := s.roll("statefulset/emqx", brokers, 3)
 	s.checkRollout(rollout)
 	s.note("clients per broker afterwards", s.clientsPerBroker())

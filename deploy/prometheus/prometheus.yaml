@@ -4,7 +4,7 @@ rule_files:
 
 scrape_configs:
   - job_name: mqedge                    # edges; those that gossip with each other share a job
-    # With admin.protect_reads, each job needs a copy of admin.read_token_file:
+    # With admin.protect_reads: true, each job needs a copy of admin.read_token_file:
     #authorization: {credentials_file: /etc/prometheus/read.token}
     static_configs:
       - targets: [edge-1.example.internal:9901, edge-2.example.internal:9901]

@@ -16,6 +16,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // projects are the combinations of files that users start.
@@ -28,21 +29,22 @@ var projects = map[string][]string{
 }
 
 var environment = []string{
-	"EMQX_COOKIE=secret", "EMQX_SEEDS=[emqx1@10.0.0.11]", "HOST_IP=10.0.0.11", "EDGES=edges.example.internal:7946", "DOCKER_GID=999", "HOOKSERVER_IMAGE=hookserver:1",
+	"EMQX_COOKIE=secret", "EMQX_SEEDS=[emqx1@10.0.0.11]", "HOST_IP=10.0.0.11", "EDGES=edges.example.internal:7946", "DOCKER_GID=999",
+	"HOOKSERVER_IMAGE=hookserver:1", dashboardPassword + "=secret-1",
 }
 
 // compose loads files as docker compose does, and validates them.
 func compose(t *testing.T, files []string) *types.Project {
 	t.Helper()
-	options, err := cli.NewProjectOptions(files, cli.WithEnv(environment), cli.WithName("test"))
+	return must.Value(composeWith(files, environment))(t)
+}
+
+func composeWith(files, variables []string) (*types.Project, error) {
+	options, err := cli.NewProjectOptions(files, cli.WithEnv(variables), cli.WithName("test"))
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	project, err := options.LoadProject(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return project
+	return options.LoadProject(context.Background())
 }
 
 func TestEveryComposeFileLoads(t *testing.T) {
@@ -55,14 +57,7 @@ func TestEveryComposeFileLoads(t *testing.T) {
 
 func TestAMissingVariableIsAnError(t *testing.T) {
 	for name, files := range projects {
-		if name == "cluster" {
-			continue
-		}
-		options, err := cli.NewProjectOptions(files, cli.WithName("test"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := options.LoadProject(context.Background()); err == nil || !strings.Contains(err.Error(), "required variable") {
+		if _, err := composeWith(files, nil); err == nil || !strings.Contains(err.Error(), "required variable") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -123,7 +118,7 @@ func onHostNetwork(t *testing.T) (services, spares []types.ServiceConfig) {
 func TestEveryServiceOnTheHostNetworkCanBeReplaced(t *testing.T) {
 	services, spares := onHostNetwork(t)
 	for _, s := range services {
-		holdsState := func(v types.ServiceVolumeConfig) bool { return v.Target == "/var/lib/mqedge" && v.Source != "" }
+		holdsState := func(v types.ServiceVolumeConfig) bool { return v.Target == imageStateDirectory && v.Source != "" }
 		sharesVolumes := func(spare types.ServiceConfig) bool { return reflect.DeepEqual(spare.Volumes, s.Volumes) }
 		if !slices.ContainsFunc(s.Volumes, holdsState) || !slices.ContainsFunc(spares, sharesVolumes) {
 			t.Errorf("%s needs a named volume for its state, and a spare with the same volumes", s.Name)

@@ -132,7 +132,7 @@ func allowsEgress(policy *networking.NetworkPolicy, port int32) bool {
 		})
 }
 
-func TestTheDefaultsWatchRebalanceAndReload(t *testing.T) {
+func TestTheDefaultsWatchAndReload(t *testing.T) {
 	for _, made := range []objects{
 		decode(t, kustomize(t, kubernetes)),
 		patched(t, read(t, "testdata/emqx/workload.yaml"), "sidecar: {enabled: true}"),
@@ -143,8 +143,8 @@ func TestTheDefaultsWatchRebalanceAndReload(t *testing.T) {
 				t.Errorf("%s does not reload its configuration", p.name)
 			}
 			for name, u := range p.config.Upstreams {
-				if u.Kubernetes == nil || u.ExHook == nil && u.Rebalance.DisconnectsPerSecond == 0 {
-					t.Errorf("%s: the upstream %s has the source %v and rebalances with %v", p.name, name, u.Kubernetes, u.Rebalance)
+				if u.Kubernetes == nil {
+					t.Errorf("%s: the upstream %s does not watch a Service", p.name, name)
 				}
 			}
 		}

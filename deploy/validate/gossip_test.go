@@ -47,6 +47,16 @@ func TestTheGeneratedKeySurvivesAnUpgrade(t *testing.T) {
 	}
 }
 
+// mqedge refuses an empty list, but the chart's value has always meant "all networks".
+func TestAnEmptyListOfNetworksLeavesGossipAllowOut(t *testing.T) {
+	made := install(t, `{agent: {enabled: true}, gossip: {allow: []}}`)
+	for _, name := range []string{"mqedge", "mqedge-agent"} {
+		if text := get[core.ConfigMap](t, made, "ConfigMap", name).Data["mqedge.yaml"]; strings.Contains(text, "allow:") {
+			t.Errorf("%s has gossip.allow:\n%s", name, text)
+		}
+	}
+}
+
 // Edges that are alone must start with any pod address, so the network policy limits their members instead of gossip.allow.
 func TestGossipIsLimitedByThePolicyOrByNetworks(t *testing.T) {
 	for values, alone := range map[string]bool{``: true, `agent: {enabled: true}`: false, `gossip: {secret: mqedge-gossip}`: false} {

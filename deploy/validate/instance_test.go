@@ -2,7 +2,6 @@ package validate_test
 
 import (
 	"cmp"
-	"encoding/base64"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -77,14 +76,17 @@ func configOf(t *testing.T, made objects, pod core.PodSpec, c core.Container) *c
 			write(t, filepath.Join(root, m.MountPath, name), text)
 		}
 	}
+	stateDirectory := imageStateDirectory
 	for _, e := range c.Env {
 		t.Setenv(e.Name, cmp.Or(e.Value, "10.1.0.7"))
 		if e.Name == "STATE_DIRECTORY" {
-			read(t, filepath.Join(root, e.Value, writable))
+			stateDirectory = e.Value
 		}
 	}
+	read(t, filepath.Join(root, stateDirectory, writable))
+	t.Setenv("STATE_DIRECTORY", filepath.Join(root, stateDirectory))
 	file := filepath.Join(root, c.Args[slices.Index(c.Args, "-c")+1])
-	text := regexp.MustCompile(`(_file: *)/`).ReplaceAllString(read(t, file), "${1}"+root+"/")
+	text := regexp.MustCompile(`(_file: *|\$\{file:)/`).ReplaceAllString(read(t, file), "${1}"+root+"/")
 	for _, m := range regexp.MustCompile(`\$\{(\w+)\}`).FindAllStringSubmatch(text, -1) { // another container may have set it
 		if !slices.ContainsFunc(c.Env, func(e core.EnvVar) bool { return e.Name == m[1] }) {
 			t.Errorf("%s is not in the environment", m[1])
@@ -108,6 +110,9 @@ func volume(t *testing.T, pod core.PodSpec, name string) core.Volume {
 	}
 	return pod.Volumes[i]
 }
+
+// imageStateDirectory is where mqedge's image keeps state, unless STATE_DIRECTORY is set.
+const imageStateDirectory = "/var/lib/mqedge"
 
 // writable is the name of a file that marks volumes where mqedge can keep its state.
 const writable = "writable"
@@ -142,8 +147,9 @@ func filesOf(t *testing.T, made objects, v core.Volume) map[string]string {
 	cert, key := testcert.PEM(t, authority, ca.Leaf{CommonName: "edge.example", DNSNames: []string{"edge.example"}})
 	return map[string]map[string]string{
 		"mqedge-tls":    {"tls.crt": string(cert), "tls.key": string(key)},
-		"mqedge-gossip": {"gossip.keys": base64.StdEncoding.EncodeToString([]byte(strings.Repeat("test", 8)))},
+		"mqedge-gossip": {"gossip.keys": gossipKey},
 		"mqedge-admin":  {"token": "test"},
+		"mqedge-check":  {"password": "test"},
 		"my-token":      {"token": "test"},
 		"device-ca":     {"ca.crt": string(authority.PEM())},
 	}[v.Secret.SecretName]

@@ -8,7 +8,7 @@ image:
   pullSecrets: []                 # such as [{name: registry}]; the sidecar uses those of EMQX's pods
 
 fullnameOverride: ""              # the beginning of all names; "": from the name of the release
-adminSecret: ""                   # a Secret with the key token, for `mqedge drain` and other changes; "": the chart makes one
+adminSecret: ""                   # a Secret with the key token, for changes and for lists of clients; "": the chart makes one
 restartOnChange: false            # true: a changed config replaces edges and agents, and all clients reconnect; false: they reload it
 
 # How edges find EMQX's pods, and sidecars the hook servers. kubernetes watches the API, with a Role that the chart creates.
@@ -30,7 +30,7 @@ gossip:
   secret: ""
   port: 7946                      # agents open it on their hosts, where MetalLB uses 7946, too
   join: []                        # host:port of members outside this release, which need the same secret
-  # The networks of your pods and nodes. Without this key they are the private networks if there are agents or a secret.
+  # The networks of your pods and nodes. Without this key they are the private networks if there are agents or a secret. []: all.
   #allow: [10.0.0.0/8]
 
 edge:
@@ -54,12 +54,14 @@ edge:
     upstreams:                    # without endpoints, dns, kubernetes or gossip, they use emqx.service or the agents
       emqx:
         send_proxy: v2
-        health: {active: {type: emqx}}   # up to 30 nodes, add delivery: {} to avoid one outside its cluster; it publishes test messages
-        rebalance: {disconnects_per_second: 50}
+        health:
+          active: {type: emqx}
+          delivery: {}            # avoids a node outside its cluster; null above 30 nodes. README.md adds a login, if EMQX needs one
       emqx-ws:
         send_proxy: v2
-        health: {active: {type: emqx}}
-        rebalance: {disconnects_per_second: 50}
+        health:
+          active: {type: emqx}
+          delivery: {}
   drain:
     delaySeconds: 20              # accept clients until the load balancer has noticed that the pod stops
     overSeconds: 60               # then disconnect them evenly. Terminating EMQX pods are drained as slowly, so their preStop must be longer
@@ -123,8 +125,6 @@ sidecar:
           # Remove each hook that no server registers. A leftover client.authenticate can refuse every login on EMQX 5.0 to 5.8.
           # While one server is away, any leftover can fail, and so deny logins, subscriptions or messages.
           hooks: [{name: client.authenticate}, {name: client.authorize}, {name: message.publish}]
-          state_file: /var/lib/mqedge/exhook.json
-          hedge_after: 200ms
   resources:
     requests: {cpu: 50m, memory: 48Mi}
     limits: {memory: 256Mi}
@@ -132,7 +132,7 @@ sidecar:
 
 networkPolicy:
   enabled: true
-  adminFrom:                      # who may read the edges' metrics, dashboard and client ids; []: nobody
+  adminFrom:                      # who may read the edges' metrics and status; []: nobody
     - namespaceSelector:
         matchLabels: {kubernetes.io/metadata.name: monitoring}
 

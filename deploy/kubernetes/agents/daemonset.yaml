@@ -5,9 +5,10 @@ metadata:
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: mqedge-agent}
-  minReadySeconds: 20 # time to announce the node again
+  # An agent of commit 021041bf withdraws its node when it stops. So replace the next agent only when that node is back.
+  minReadySeconds: 20
   updateStrategy:
-    rollingUpdate: {maxUnavailable: 1} # one after the other: an agent that ends withdraws its EMQX
+    rollingUpdate: {maxUnavailable: 1}
   template:
     metadata:
       labels: {app.kubernetes.io/name: mqedge-agent}
@@ -33,6 +34,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - name: HOST_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - {name: STATE_DIRECTORY, value: /var/lib/mqedge}
           ports:
             - {name: gossip-tcp, containerPort: 7946, hostPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, hostPort: 7946, protocol: UDP}
@@ -51,8 +53,11 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/mqedge, readOnly: true}
             - {name: gossip, mountPath: /secrets/gossip, readOnly: true}
+            - {name: state, mountPath: /var/lib/mqedge}
       volumes:
         - name: config
           configMap: {name: mqedge-agent}
         - name: gossip
           secret: {secretName: mqedge-gossip, defaultMode: 0440}
+        - name: state
+          emptyDir: {}

@@ -5,7 +5,6 @@ auto_reload: true
 admin:
   bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
   token_file: /secrets/admin/token
-  protect_reads: false              # with true, add a read_token_file for Prometheus
 
 drain: {delay: 20s, over: 60s, deadline: 75s}
 
@@ -28,13 +27,13 @@ upstreams:
     gossip: emqx
     health:
       active: {type: emqx}
-    rebalance: {disconnects_per_second: 50}
+      delivery: &delivery {}        # avoids a node outside its cluster (for up to 30 nodes); ../README.md adds a login
   emqx-ws:
     send_proxy: v2
     gossip: emqx-ws
     health:
       active: {type: emqx}
-    rebalance: {disconnects_per_second: 50}
+      delivery: *delivery
 
 gossip:
   name: ${POD_NAME}

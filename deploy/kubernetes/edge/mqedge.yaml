@@ -6,7 +6,6 @@ auto_reload: true
 admin:
   bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
   token_file: /secrets/admin/token
-  protect_reads: false              # with true, add a read_token_file for Prometheus
 
 # delay: until the load balancer in front sends nobody here any more. The readiness probe tolerates 25 s of 503, so that kube-proxy
 # goes on to forward during these 20. terminationGracePeriodSeconds is delay + deadline + 11 s, and a little.
@@ -36,10 +35,10 @@ upstreams:
     kubernetes: {service: "${EMQX_SERVICE:-emqx-headless}", port: 1883}
     health:
       active: {type: emqx}
-    rebalance: {disconnects_per_second: 50}
+      delivery: &delivery {}        # avoids a node outside its cluster (for up to 30 nodes); ../README.md adds a login
   emqx-ws:
     send_proxy: v2
     kubernetes: {service: "${EMQX_SERVICE:-emqx-headless}", port: 8083}
     health:
       active: {type: emqx}
-    rebalance: {disconnects_per_second: 50}
+      delivery: *delivery

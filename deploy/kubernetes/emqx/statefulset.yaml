@@ -32,6 +32,8 @@ spec:
             - {name: EMQX_NODE__NAME, value: "emqx@$(POD_NAME).emqx-headless.default.svc.cluster.local"} # default: the namespace
             - name: EMQX_NODE__COOKIE
               valueFrom: {secretKeyRef: {name: emqx-cookie, key: cookie}}
+            - name: EMQX_DASHBOARD__DEFAULT_PASSWORD
+              valueFrom: {secretKeyRef: {name: emqx-dashboard, key: EMQX_DASHBOARD__DEFAULT_PASSWORD}}
             - {name: EMQX_CLUSTER__DISCOVERY_STRATEGY, value: dns}
             - {name: EMQX_CLUSTER__DNS__NAME, value: emqx-headless.default.svc.cluster.local}
             - {name: EMQX_CLUSTER__DNS__RECORD_TYPE, value: srv}

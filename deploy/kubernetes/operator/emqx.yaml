@@ -8,19 +8,23 @@ spec:
     data: |
       listeners.tcp.default {bind = "0.0.0.0:1883", proxy_protocol = true}
       listeners.ws.default {bind = "0.0.0.0:8083", proxy_protocol = true}
-  # The sidecar's patches append to the empty lists, so they must exist.
+  # The sidecar's patches append to env, initContainers and extraVolumes, so these lists must exist.
   # containerd 2 allows 1,024 open files, and so about 1,000 clients, unless the container raises its own limit.
   coreTemplate:
     spec:
       replicas: 2
       args: [sh, -c, 'ulimit -n $(ulimit -Hn); exec /opt/emqx/bin/emqx foreground']
-      env: []
+      env:
+        - name: EMQX_DASHBOARD__DEFAULT_PASSWORD
+          valueFrom: {secretKeyRef: {name: emqx-dashboard, key: EMQX_DASHBOARD__DEFAULT_PASSWORD}}
       initContainers: []
       extraVolumes: []
   replicantTemplate:
     spec:
       replicas: 3
       args: [sh, -c, 'ulimit -n $(ulimit -Hn); exec /opt/emqx/bin/emqx foreground']
-      env: []
+      env:
+        - name: EMQX_DASHBOARD__DEFAULT_PASSWORD
+          valueFrom: {secretKeyRef: {name: emqx-dashboard, key: EMQX_DASHBOARD__DEFAULT_PASSWORD}}
       initContainers: []
       extraVolumes: []

@@ -5,7 +5,6 @@ auto_reload: true
 admin:
   bind: "[::]:9901"
   token_file: /secrets/admin/token
-  protect_reads: false              # with true, add a read_token_file for Prometheus
 
 drain: {over: 1s, deadline: 15s}
 
@@ -29,4 +28,3 @@ upstreams:
         - {name: client.authenticate}
         - {name: client.authorize}
         - {name: message.publish}
-      state_file: /var/lib/mqedge/exhook.json

@@ -6,7 +6,6 @@ auto_reload: true
 admin:
   bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
   token_file: /secrets/admin/token
-  protect_reads: false              # with true, add a read_token_file for Prometheus
 
 drain: {over: 1s, deadline: 15s}    # it ends after EMQX, so there are no calls left; what was answered early is delivered
 
@@ -31,5 +30,4 @@ upstreams:
         - {name: client.authenticate}
         - {name: client.authorize}
         - {name: message.publish}
-      state_file: /var/lib/mqedge/exhook.json
       #hedge_after: 200ms           # optional: saves logins at a server that hangs, but adds load; not for one-time passwords

@@ -67,7 +67,7 @@ drain: {over: 1s, deadline: 15s}
 
 {{/* Probes come to the pod's address, which can be IPv4 or IPv6. */}}
 {{- define "mqedge.admin" -}}
-admin: {bind: "[::]:9901", token_file: /secrets/admin/token, protect_reads: false}
+admin: {bind: "[::]:9901", token_file: /secrets/admin/token}
 {{- end }}
 
 {{/* The source of endpoints for a Service. Takes (list DISCOVERY VALUES PORT), where VALUES has service and namespace. */}}

@@ -45,11 +45,10 @@ gossip:
   bind: "[::]:{{ $gossip.port }}"
   advertise: ${POD_IP}
   key_file: /secrets/gossip/gossip.keys
-  state_file: /var/lib/mqedge/gossip.json
   join: {{ toJson $join }}
-  {{- if hasKey $gossip "allow" }}
+  {{- if $gossip.allow }}
   allow: {{ toJson $gossip.allow }}
-  {{- else if include "mqedge.gossip.hasOthers" $ }}
+  {{- else if and (not (hasKey $gossip "allow")) (include "mqedge.gossip.hasOthers" $) }}
   allow: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7"]
   {{- end }}
 {{- end }}

@@ -20,7 +20,7 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata: {{- include "mqedge.metadata" (list . "-agent") | nindent 2 }}
 spec:
-  # An agent that stops withdraws its node. The next one stops only when that node is back.
+  # An agent of commit 021041bf withdraws its node when it stops. So replace the next agent only when that node is back.
   minReadySeconds: 20
   updateStrategy:
     rollingUpdate: {maxUnavailable: 1}
