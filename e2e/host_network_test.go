@@ -3,7 +3,6 @@ package e2e
 import (
 	"crypto/tls"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -44,7 +43,7 @@ func TestLongTheHostNetworkExampleServesInstancesThatStartAndDie(t *testing.T) {
 
 	e := c.prepare(example(t, "host-network-edge.yaml", map[string]string{
 		"0.0.0.0:8884": edgeHost + ":8884", "127.0.0.1:7946": edgeHost + ":7946", "key_file: gossip.keys": "key_file: keys",
-		"certs/cert.pem": pair.cert, "certs/key.pem": pair.key, "${STATE_DIRECTORY:-.}/gossip.json": filepath.Join(t.TempDir(), "gossip.json"),
+		"certs/cert.pem": pair.cert, "certs/key.pem": pair.key,
 		"send_proxy: v2": "send_proxy: v2\n    connect_timeout: 1h\n    connack_timeout: 1h", // No client may have to wait for a dead instance.
 	}))
 	e.launch()

@@ -6,7 +6,7 @@
 #     -e EMQX_LISTENERS__TCP__DEFAULT__BIND=21871 … emqx/emqx:5.8.9
 #
 # The agent reads EMQX's port from that variable. Other containers need the label mqedge.port.
-# docs/reference/discovery.md lists all labels.
+# docs/guides/docker.md has the whole command, and docs/reference/discovery.md lists all labels.
 #
 # What to change: join and allow. Create the key once with mqedge keygen, and copy it to every host. mqedge must be able to read the
 # Docker socket: add its user to the group docker, or point socket at a read-only socket proxy.

@@ -58,7 +58,7 @@ upstreams:
         - {name: client.authenticate}
         - {name: client.authorize}
         - {name: message.publish}
-      state_file: ${STATE_DIRECTORY:-.}/hooks.json
+      state_file: ${STATE_DIRECTORY:-.}/hooks.json     # optional: where this example kept the hooks at commit 021041bf
       retries: 2
       #hedge_after: 200ms           # optional: saves logins at a server that hangs, but adds load; not for one-time passwords
       on_failure:
@@ -75,5 +75,5 @@ upstreams:
     health:
       active: {type: grpc}
     exhook:
-      state_file: ${STATE_DIRECTORY:-.}/bridge.json
+      state_file: ${STATE_DIRECTORY:-.}/bridge.json    # optional, as above
       early_ack: [client.connected, client.disconnected, session.subscribed, session.unsubscribed, message.delivered]

@@ -35,6 +35,5 @@ upstreams:
         - {name: client.authenticate}
         - {name: client.authorize}
         - {name: message.publish, topics: ["site/#"]}
-      state_file: ${STATE_DIRECTORY:-.}/exhook.json
       #hide_takeovers: true         # with live moves, if your hook servers track which devices are online
       #hedge_after: 200ms           # optional: saves logins at a server that hangs, but adds load; not for one-time passwords

@@ -22,16 +22,11 @@ upstreams:
     health:
       active: {type: mqtt}
       delivery: {}                  # avoids a node outside its cluster (for up to 30 nodes); add username and password if EMQX needs them
-    move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
-    # Omit live_move for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes.
-    live_move:
-      translate: true
-      grace: "off"                  # change it to 1s before you use EMQX 6
-      #session_expiry: 2h           # moves all persistent MQTT 3 sessions too; it must equal EMQX's mqtt.session_expiry_interval
+    move: live                      # many devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    # To keep the other devices connected too, let `mqedge init --from FILE --live-moves` test your EMQX and add the section live_move.
     # source_addresses: [127.0.1.1, 127.0.1.2]   # each address allows 28,000 more connections to each endpoint
 
 gossip:
   name: edge
   bind: 127.0.0.1:7946              # with agents on other hosts: 0.0.0.0:7946
   key_file: gossip.keys             # create it with mqedge keygen gossip.keys, and copy it to every host
-  state_file: ${STATE_DIRECTORY:-.}/gossip.json    # keeps the known instances across a restart

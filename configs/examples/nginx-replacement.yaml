@@ -46,10 +46,9 @@ upstreams:
     tries: 0                        # proxy_next_upstream on: try all endpoints
     health:
       passive: {max_fails: 1, fail_timeout: 10s}   # nginx's defaults
-      #active: {type: mqtt}         # the four keys that nginx lacks are recommended: see docs/start/production.md
+      #active: {type: mqtt}         # the three keys that nginx lacks are recommended: see docs/start/production.md
       #delivery: {}                 # up to 30 nodes
-    #move: live
-    #live_move: {translate: true, grace: "off"}    # EMQX 6 needs grace: 1s; omit it for EMQX 5 with durable sessions
+    #move: live                     # `mqedge init --from FILE --live-moves` tests your EMQX, and adds this key and live_move
     endpoints:                      # node joins the ports of an instance, so that `mqedge drain emqx2` drains all three
       - {address: 127.0.0.1:21871, node: emqx1}
       - {address: 127.0.0.1:21872, node: emqx2}

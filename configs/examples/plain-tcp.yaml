@@ -16,12 +16,8 @@ upstreams:
     health:
       active: {type: mqtt}
       delivery: {}                  # avoids a node outside its cluster (for up to 30 nodes); add username and password if EMQX needs them
-    move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
-    # Omit live_move for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes.
-    live_move:
-      translate: true
-      grace: "off"                  # change it to 1s before you use EMQX 6
-      #session_expiry: 2h           # moves all persistent MQTT 3 sessions too; it must equal EMQX's mqtt.session_expiry_interval
+    move: live                      # many devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    # To keep the other devices connected too, let `mqedge init --from FILE --live-moves` test your EMQX and add the section live_move.
     endpoints:
       - {address: 10.0.0.11:1883, node: node1}
       - {address: 10.0.0.12:1883, node: node2}

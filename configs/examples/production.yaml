@@ -41,11 +41,8 @@ upstreams:
       delivery: &delivery           # finds a node that has lost contact with its cluster
         username: mqedge
         password: "${file:mqedge.password}"
-    move: live                      # keeps devices connected while you drain their node
-    live_move: &live_move           # for EMQX 5 with durable sessions, delete this section here and in emqx-ws
-      translate: true
-      grace: "off"                  # change it to 1s before you use EMQX 6
-      #session_expiry: 2h           # must equal EMQX's mqtt.session_expiry_interval
+    move: live                      # keeps many devices connected while you drain their node
+    # To keep the other devices connected too, let `mqedge init --from FILE --live-moves` test your EMQX and add the section live_move.
     endpoints:
       - {address: 10.0.0.11:1883, node: node1}
       - {address: 10.0.0.12:1883, node: node2}
@@ -57,7 +54,6 @@ upstreams:
       active: {type: tcp}
       delivery: *delivery           # the same settings as above
     move: live
-    live_move: *live_move
     endpoints:
       - {address: 10.0.0.11:8083, node: node1}
       - {address: 10.0.0.12:8083, node: node2}

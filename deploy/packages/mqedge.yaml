@@ -18,7 +18,7 @@ upstreams:
     health:
       active: {type: mqtt}          # connects to each node every 5 s
       #delivery: {}                 # avoids a node outside its cluster (for 2 to 30 nodes)
-    #move: live                     # with these two keys, devices stay connected while their node is drained
-    #live_move: {translate: true, grace: "off"}    # EMQX 6 needs grace: 1s; omit it for EMQX 5 with durable sessions
+    #move: live                     # many devices stay connected while their node is drained
+    # To keep the other devices connected too, let `mqedge init --from FILE --live-moves` test your EMQX and add the section live_move.
     endpoints:
       - {address: 127.0.0.1:1883, node: node1}    # one line for each node
