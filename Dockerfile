@@ -21,7 +21,7 @@ COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /mqedge /mqedge
 # For state files: a new volume there belongs to the user below. Group 0 is that of `docker run --user NUMBER`.
 COPY --from=build --chown=65532:0 /state /var/lib
-# What ${STATE_DIRECTORY} means in a configuration, unless that variable is set.
+# The state directory, unless STATE_DIRECTORY is set.
 ENV MQEDGE_IMAGE_STATE_DIRECTORY=/var/lib/mqedge
 # The image has no names for users. docs/guides/container.md says how this one can listen on ports below 1024.
 USER 65532:65532

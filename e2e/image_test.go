@@ -153,7 +153,7 @@ func (g dockerGuide) tooSmall() {
 func (g dockerGuide) publishedPort(h *dockerHost) {
 	node := h.run(g.t, "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true")
 	g.prelude = replaceAll(g.t, g.prelude, map[string]string{"--network host": "-p 127.0.0.1::8883"})
-	g.configure(node.inspect("{{.NetworkSettings.IPAddress}}")+" --offline", "8883")
+	g.configure(node.inspect("{{.NetworkSettings.IPAddress}}")+" --offline", "0.0.0.0:8883")
 	g.run(g.section("Start")...)
 	devices := g.connect(g.run("docker port mqedge 8883"))
 	g.run(g.section("Replace")[1])

@@ -53,10 +53,10 @@ func TestAPackageUpgradesAndRemovesAnEdgeAndItsAgent(t *testing.T) {
 				d.run("sed -i /nonsense/d /etc/mqedge/agent.yaml; mqedge upgrade -c /etc/mqedge/agent.yaml; systemctl reload " + agent)
 				stayed()
 
-				const withdrawal = "journalctl -u mqedge -o cat | grep 'endpoint was withdrawn'"
-				d.run("! " + withdrawal)
 				d.run("systemctl stop " + agent)
-				d.await(withdrawal)
+				d.await("mqedge members | grep -w stopped")
+				d.run("! journalctl -u mqedge -o cat | grep 'endpoint was withdrawn'")
+				stayed()
 
 				d.run("systemctl start " + agent + "; " + m.remove)
 				d.run("! pgrep -x mqedge && ! find /usr /etc/systemd | grep mqedge")

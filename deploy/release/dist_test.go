@@ -72,6 +72,9 @@ func TestAPackageInstallsRunsAndIsRemoved(t *testing.T) {
 			d.serves(distVersion(t))
 			d.run("mqedge version", "RSA signer: OpenSSL 3.")
 			d.run("mosquitto_rr -W 60 -p 1884 -t test -e test -m hello", "hello")
+			d.run("runuser -u nobody -- mqedge status", "node1")
+			d.run("! runuser -u nobody -- mqedge stop 2>&1", "sudo")
+			d.run("mqedge reload") // The unit's sandbox must let mqedge find out who calls.
 
 			d.run(enableTLS + "; " + newKey)
 			d.run("! systemctl reload mqedge")
