@@ -35,6 +35,7 @@ func (p *planner) useAdmin() (err error) {
 	if c.Bind == "" || p.g.awaitsAdmin() {
 		return nil
 	}
+	o.IsOwner = p.options.IsOwner
 	previous := p.old.admin
 	p.g.admin, err = component.Use(p.plan, component.Spec[*adminServer]{
 		Name: "admin", Settings: c,

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/demo"
+	"github.com/mqedge/mqedge/edge/upgrade"
 )
 
 func newDemo() *cobra.Command {
@@ -35,7 +36,10 @@ Exit codes: 0 everything worked as expected, 1 a check failed.`,
 			defer stop()
 			program, _ := os.Executable() // Without it, the demo has no upgrade scene.
 			loops := eventLoops(runtime.GOMAXPROCS(0))
-			err := demo.Run(ctx, demo.Options{Out: cmd.OutOrStdout(), Duration: lasts, Version: version(), Program: program, Loops: loops})
+			err := demo.Run(ctx, demo.Options{
+				Out: cmd.OutOrStdout(), Duration: lasts, Version: version(), Program: program, Loops: loops,
+				InContainer: upgrade.CheckContainer(nil) != nil,
+			})
 			if err != nil {
 				return &failure{code: exitFailed, err: err}
 			}

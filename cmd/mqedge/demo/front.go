@@ -71,7 +71,7 @@ func startFront(p plan, o Options, v *visitorMonitor) (*front, error) {
 	}
 	f.keyPair = pair
 	f.edge = edge.New(edge.Options{
-		Load: f.buildConfig, LogOutput: f.log, Version: o.Version, Loops: o.Loops, WrapCommand: v.wrapCommand,
+		Load: f.buildConfig, LogOutput: f.log, Version: o.Version, Loops: o.Loops, WrapCommand: v.wrapCommand, IsOwner: ownerCheck(o),
 		Certificates: map[string][]certs.KeyPair{listenerName: {pair}, clusterName: {pair}},
 	})
 	if err := f.edge.Start(); err != nil {

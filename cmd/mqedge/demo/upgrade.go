@@ -2,6 +2,7 @@ package demo
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -15,10 +16,12 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/internal/tokenfile"
 )
 
-// childConfig is the configuration of the edge that is upgraded. Its argument is the address of a node.
-const childConfig = `admin: {bind: "127.0.0.1:0"}
+// childConfig is the configuration of the edge that is upgraded. Its argument is the address of a node. It has a token, because a
+// sandbox such as gVisor cannot tell it that the demo runs as its own user.
+const childConfig = `admin: {bind: "127.0.0.1:0", token_file: admin.token}
 state_file: state.json
 listeners:
   mqtts:
@@ -91,6 +94,7 @@ func (d *demo) upgradeChild(ctx context.Context) (kept int, err error) {
 func writeChildFiles(dir, node string, pair certs.KeyPair) error {
 	return errors.Join(
 		os.WriteFile(filepath.Join(dir, "mqedge.yaml"), fmt.Appendf(nil, childConfig, node), 0o600),
+		os.WriteFile(filepath.Join(dir, "admin.token"), []byte(rand.Text()), 0o600),
 		os.WriteFile(filepath.Join(dir, "cert.pem"), pair.CertPEM, 0o600),
 		os.WriteFile(filepath.Join(dir, "key.pem"), pair.KeyPEM, 0o600),
 	)
@@ -143,6 +147,11 @@ func (c *child) await(ctx context.Context) (*admin.Client, *net.TCPAddr, error) 
 		return nil, nil, fmt.Errorf("the second edge did not start: %s", log)
 	}
 	client := admin.NewClient(string(found[1]))
+	token, err := tokenfile.Read(filepath.Join(filepath.Dir(c.logFile), "admin.token"))
+	if err != nil {
+		return nil, nil, err
+	}
+	client.Token = token
 	status, err := client.Status(ctx)
 	if err != nil {
 		return nil, nil, err
