@@ -45,11 +45,13 @@ func TestLongAFileMayHaveThousandsOfEndpoints(t *testing.T) {
 }
 
 func TestProblemsAreSortedByPlaceAndWarningsAreNoError(t *testing.T) {
-	_, problems := parseText(t.TempDir(), `
+	dir := t.TempDir()
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "blank"), []byte("\n"), 0o600))
+	_, problems := parseText(dir, `
 listeners:
   b: {bind: "0.0.0.0:2", upstream: b, protocol: x}
   a: {bind: "0.0.0.0:1", upstream: a, protocol: y}
-admin: {bind: "0.0.0.0:9901"}
+admin: {token_file: blank}
 `)
 	last := 0
 	for _, p := range problems {

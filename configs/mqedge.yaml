@@ -44,13 +44,14 @@ access_log:
 # The HTTP server for the dashboard, the metrics, `/livez`, `/readyz`, and the API that commands such as `mqedge status` use.
 admin:
   bind: 127.0.0.1:9901              # The admin server's address. `""` turns the server off.
-  # A file with a secret token, which every API call that changes something must send, even over loopback. Without a token, the API accepts
-  # changes only if `admin.bind` is a loopback address.
+  # A file with a secret token. Every change must then send it, even from root. It also lets other users and hosts see clients, events and
+  # the configuration. Without a token, only root and mqedge's own user on its host can see those or make changes.
   token_file: ""
-  # Requires a token for reading the API, the dashboard, the metrics and Go's profiles (pprof). With `false`, anyone who can reach
-  # `admin.bind` can read them. `/livez` and `/readyz` never need a token.
+  # Requires a token for all reading, also from root, and also for the status and the metrics, which are otherwise open and name no client.
+  # `/livez` and `/readyz` never need a token.
   protect_reads: false
-  # A file with a second, read-only token for `protect_reads`, to give to Prometheus. This token cannot read Go's profiles.
+  # A file with a second token, which can see clients, events and the configuration, but can neither make changes nor read Go's profiles.
+  # With `protect_reads`, give it to Prometheus.
   read_token_file: ""
 
 # How fast mqedge moves or disconnects clients when you drain an endpoint, and when mqedge itself shuts down. A shutdown is quick unless you
