@@ -22,8 +22,6 @@ const (
 type Devices struct {
 	// Find returns what this edge knows about a client id.
 	Find func(clientID string) Device
-	// Encrypted reports whether gossip is encrypted.
-	Encrypted func() bool
 	// ProtectsReads reports whether reading the admin address needs a token. Known is false while the edge is starting.
 	ProtectsReads func() (protects, known bool)
 }
@@ -47,8 +45,6 @@ type findRequest struct {
 func (x *Exchange) serveFind(r *findRequest) *exchangeResponse {
 	response := &exchangeResponse{ID: r.ID}
 	switch protects, known := x.devices.ProtectsReads(); {
-	case !x.devices.Encrypted():
-		response.State = Unencrypted
 	case !known:
 		response.State = Upgrading
 	case protects && !r.Protected:
