@@ -27,6 +27,8 @@ func (p *page) members(members []gossip.Member, now time.Time) {
 	for _, m := range members {
 		state := "alive"
 		switch {
+		case m.Stopped:
+			state = "stopped"
 		case m.Left:
 			state = "left"
 		case m.Forgotten:
@@ -37,6 +39,8 @@ func (p *page) members(members []gossip.Member, now time.Time) {
 		note := ""
 		if m.Self {
 			note = "this process"
+		} else if m.EndpointsInUse {
+			note = "its endpoints stay in use while they respond"
 		}
 		rows = append(rows, row{cells: []string{m.Host, m.Addr.String(), state, age(now.Sub(m.Since))}, note: note})
 	}

@@ -118,6 +118,7 @@ export class Certificates {
 
 function memberState(m) {
   if (m.alive) return state("ok", "alive", m.self ? "this process" : "");
+  if (m.stopped) return state("info", "stopped", m.endpoints_in_use ? "its endpoints stay in use while they respond" : "");
   if (m.left) return state("info", "left", "");
   return m.forgotten ? state("info", "forgotten", "") : state("warn", "unreachable", "");
 }
