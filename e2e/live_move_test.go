@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/mochi-mqtt/server/v2/packets"
@@ -67,7 +66,7 @@ func TestLiveMovesFollowAWithdrawal(t *testing.T) {
 	c.agentWith(announced(b.tcp))
 	r.awaitEndpoints("emqx", a.tcp, b.tcp)
 	underTraffic(devices, func() {
-		agent.signal(syscall.SIGTERM)
+		agent.withdrawAll()
 		r.awaitConnections(b.tcp, len(devices))
 	})
 }
