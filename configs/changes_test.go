@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 func TestChangesNameEachKeyAndNoSecret(t *testing.T) {
@@ -29,7 +31,7 @@ upstreams:
 		{"listeners:", "drain: {deadline: 60s}\nlisteners:", nil},
 		{"listeners:", "drain: {over: 30s}\nlisteners:", []string{"drain.over: added"}},
 		{"listeners:", "drain: {over: 10s}\nlisteners:", []string{"drain.over: changed from 30s to 10s"}},
-		{"listeners:", "gossip: {bind: 127.0.0.1:7946}\nlisteners:", []string{"gossip: added"}},
+		{"listeners:", "gossip: {key_file: " + testkey.File(t) + "}\nlisteners:", []string{"gossip: added"}},
 		{"  mqtt: {", "  plain: {", []string{"listeners.mqtt: removed", "listeners.plain: added"}},
 		{"10.0.0.0/8", "10.1.0.0/16", []string{"listeners.mqtt.deny: removed 10.0.0.0/8", "listeners.mqtt.deny: added 10.1.0.0/16"}},
 		{"10.0.0.0/8, 192.0.2.0/24", "192.0.2.0/24, 10.0.0.0/8", []string{"listeners.mqtt.deny: changed the order"}},

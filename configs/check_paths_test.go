@@ -19,7 +19,7 @@ import (
 // writtenPaths has, for each key with a path that mqedge writes to, a file with %q in the place of the path.
 var writtenPaths = map[string]string{
 	"access_log.path":   minimal + "access_log: {path: %q}",
-	"gossip.state_file": minimal + "gossip: {bind: 127.0.0.1:7946, state_file: %q}",
+	"gossip.state_file": minimal + "gossip: {bind: 127.0.0.1:7946, key_file: gossip.keys, state_file: %q}",
 	"exhook.state_file": `listeners: {hooks: {bind: "127.0.0.1:9000", protocol: grpc, upstream: hooks}}
 upstreams: {hooks: {endpoints: [{address: "10.0.0.1:9000"}], exhook: {state_file: %q}}}`,
 	"acme.state_dir": `upstreams: {emqx: {endpoints: [{address: "10.0.0.1:1883"}]}}
@@ -89,7 +89,9 @@ func TestAnUnusablePathIsAWarningAndNothingIsCreated(t *testing.T) {
 
 func TestAPathWithADefaultCausesNoWarningOutsideTheService(t *testing.T) {
 	t.Setenv(stateDirectoryEnv, "")
-	wantPathWarning(t, t.TempDir(), "gossip.state_file", "${STATE_DIRECTORY:-missing}/gossip.json", "")
+	dir := t.TempDir()
+	fixtures(t, dir)
+	wantPathWarning(t, dir, "gossip.state_file", "${STATE_DIRECTORY:-missing}/gossip.json", "")
 }
 
 func TestOnlyAUnitDirectoryThatTheCallerCannotUseIsLeftToSystemd(t *testing.T) {

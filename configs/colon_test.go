@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 // withEveryColon is valid, and has a colon in each place where a file can have one.
@@ -50,7 +52,7 @@ func namesTheColon(p Problem) bool {
 }
 
 func TestAFullWidthColonIsNamedWhereverItReplacesAColon(t *testing.T) {
-	if _, problems := Parse("mqedge.yaml", []byte(withEveryColon)); problems.Err() != nil {
+	if _, problems := Parse("mqedge.yaml", []byte(testkey.Add(withEveryColon, testkey.File(t)))); problems.Err() != nil {
 		t.Fatal(problems.Err())
 	}
 	for i, c := range withEveryColon {

@@ -25,7 +25,7 @@ type Gossip struct {
 	Advertise string `yaml:"advertise" kind:"advertise"`
 
 	Join      []string       `yaml:"join" kind:"address"`
-	KeyFile   string         `yaml:"key_file" kind:"file"` // "" means no encryption, which needs a loopback Bind.
+	KeyFile   string         `yaml:"key_file" kind:"file"` // It is required, even on loopback.
 	Label     string         `yaml:"label" default:"mqedge"`
 	Allow     []netip.Prefix `yaml:"allow" restricts:"yes"`  // If empty, members may have any address.
 	StateFile string         `yaml:"state_file" kind:"file"` // If "", the file is in the state directory.

@@ -566,7 +566,7 @@ upstreams:
   # The members to contact in order to join the cluster. Two or three are enough. Host names are resolved again for every attempt.
   #join: []
   # A file with the keys that encrypt gossip, one per line. Create one key with `mqedge keygen`, and give it to all members. mqedge encrypts
-  # with the first key, accepts any of them, and reads the file again at a reload. Required unless `bind` is a loopback address.
+  # with the first key, accepts any of them, and reads the file again at a reload. Required, even if `bind` is a loopback address.
   #key_file: gossip.keys
   #label: mqedge                    # The name of the gossip cluster. Different labels keep apart clusters that share a network and a key.
   # Accepts members, and the endpoints that they announce, only from these networks. Without this key, any address is accepted. An empty

@@ -17,4 +17,4 @@ listeners:
 upstreams:
   app: {endpoints: [{address: 10.0.0.2:80}]}
   emqx: {endpoints: [{address: 10.0.0.3:1883}]}
-gossip: {bind: 127.0.0.1:7946, allow: []}
+gossip: {bind: 127.0.0.1:7946, allow: [], key_file: gossip.keys}

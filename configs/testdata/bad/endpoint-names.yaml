@@ -12,3 +12,4 @@ gossip:
   bind: 127.0.0.1:7946
   announce:
     - {service: emqx, address: ":1883", name: node 2}
+  key_file: gossip.keys

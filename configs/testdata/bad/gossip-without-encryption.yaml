@@ -1,3 +1,3 @@
 gossip:
-  bind: 10.0.0.1:7946
+  bind: 127.0.0.1:7946
   announce: [{service: emqx, address: ":1883"}]
