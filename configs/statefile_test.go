@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testkey"
 )
 
 const withoutStateFile = `
@@ -23,7 +24,7 @@ func TestKeysOverrideTheStateFile(t *testing.T) {
 		{"/var/lib/mqedge", "state_file: state\n", "/etc/mqedge/state"},
 	} {
 		t.Setenv("STATE_DIRECTORY", c.directory)
-		cfg, problems := Parse("/etc/mqedge/edge.yaml", []byte(c.text+withoutStateFile))
+		cfg, problems := Parse("/etc/mqedge/edge.yaml", []byte(testkey.Add(c.text+withoutStateFile, testkey.File(t))))
 		if cfg == nil {
 			t.Fatal(problems)
 		}
@@ -40,7 +41,7 @@ func TestAnUnusableStateFileIsReported(t *testing.T) {
 		"state_file: .":             "is not a regular file",
 		"state_file: a\ngossip: {bind: 127.0.0.1:7946, state_file: ./a}": "gossip.state_file is the same file",
 	} {
-		if _, problems := Parse(name, []byte(text+withoutStateFile)); len(problems) != 1 || !strings.Contains(problems[0].String(), want) {
+		if _, problems := Parse(name, []byte(testkey.Add(text+withoutStateFile, testkey.File(t)))); len(problems) != 1 || !strings.Contains(problems[0].String(), want) {
 			t.Errorf("%s: got %v, want %q", text, problems, want)
 		}
 	}
@@ -57,7 +58,7 @@ func TestAPathInTheStateDirectoryLeadsToAWritablePlaceEverywhere(t *testing.T) {
 			t.Setenv(stateDirectoryEnv, "") // This restores the variable after the test.
 			must.Succeed(t, os.Unsetenv(stateDirectoryEnv))
 			t.Setenv(c.variable, "/state")
-			cfg, problems := Parse("/etc/mqedge/edge.yaml", []byte(text+withoutStateFile))
+			cfg, problems := Parse("/etc/mqedge/edge.yaml", []byte(testkey.Add(text+withoutStateFile, testkey.File(t))))
 			must.Succeed(t, problems.Err())
 			if records := cfg.ExplicitStateFile(); cfg.Gossip.StateFile != c.gossip || records != c.records {
 				t.Errorf("got %s and %s", cfg.Gossip.StateFile, records)
