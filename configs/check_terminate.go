@@ -16,17 +16,10 @@ func (c *checker) checkTerminate(l *Listener, path string) {
 		c.errorf(key, "%s", obstacle)
 		return
 	}
-	brokers := l.webSocketBrokers()
-	if len(brokers) == 0 && l.Protocol == "auto" {
+	if len(l.webSocketBrokers()) == 0 && l.Protocol == "auto" {
 		c.warnf(key, "has no effect, because no route leads MQTT over WebSocket to a broker: "+
 			"add protocol: mqtt_ws to the route of those clients, or remove this key")
 		return
-	}
-	for _, name := range brokers {
-		if u := c.cfg.Upstreams[name]; u != nil && u.SendProxy == "off" && !c.failed(namePath("upstreams", name)+".send_proxy") {
-			c.warnf(key, "upstream %s sends no PROXY header, so EMQX sees only mqedge's address for WebSocket clients, and EMQX's default ACL "+
-				"trusts 127.0.0.1: if the broker is EMQX, set send_proxy: v2 in that upstream, and proxy_protocol = true in EMQX's TCP listener", name)
-		}
 	}
 	c.checkUnsentRequests(l, path)
 }

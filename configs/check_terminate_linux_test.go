@@ -27,13 +27,7 @@ func TestCheckWarnsOfWhatWebSocketTerminateChanges(t *testing.T) {
 		"an MQTT health check": {
 			"protocol: mqtt_ws, upstream: emqx", "emqx: {send_proxy: v2, health: {active: {type: mqtt}}, endpoints: [10.0.0.1:1883]}", nil,
 		},
-		"no PROXY header": {
-			"protocol: mqtt_ws, upstream: emqx", "emqx: {endpoints: [10.0.0.1:1883]}", []string{"listeners.a.websocket.terminate"},
-		},
-		"no PROXY header for other clients": {
-			"protocol: auto, upstream: emqx, routes: [{protocol: mqtt, upstream: plain}, {protocol: http, upstream: web}]",
-			proxied + ", plain: {endpoints: [10.0.0.2:1883]}, " + web, nil,
-		},
+		"no PROXY header": {"protocol: mqtt_ws, upstream: emqx", "emqx: {endpoints: [127.0.0.1:1883]}", nil},
 		"changed requests": {
 			"protocol: mqtt_ws, upstream: emqx, request_headers: {X-A: b}, " +
 				"routes: [{path: /ws, strip_path: true, add_path: /mqtt, request_headers: {X-B: c}, upstream: emqx}]", proxied,

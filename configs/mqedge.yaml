@@ -363,7 +363,8 @@ upstreams:
       # its endpoint is down and has stopped acknowledging data, provided that another endpoint works.
       user_timeout: auto
     # The local addresses for connections and health checks to the endpoints. Each address has its own ephemeral ports, so more addresses
-    # allow more connections. By default, the kernel chooses.
+    # allow more connections. By default, the kernel chooses, except that without `send_proxy`, an MQTT client of another host reaches a
+    # loopback endpoint from 127.0.0.2. That keeps it from the rights that EMQX's default ACL gives to 127.0.0.1.
     source_addresses: []
     # Limits the rate of new connections to a new or recovered endpoint. Excess clients go to other endpoints. If no other endpoint can take
     # them, the limit does not apply.
