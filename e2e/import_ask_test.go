@@ -63,7 +63,7 @@ func TestLongAnImportThatAsksWritesOnlyWhatWorks(t *testing.T) {
 	}{
 		"a cluster of EMQX 6": {
 			servers: func(t *testing.T) []string { return startOnHosts(t, broker.Options{Version: broker.EMQX63}, 2, 3) },
-			has:     []string{active, delivery, live, "grace: 1s", "node: node2"}, lacks: []string{tcp, "#move", "#delivery"},
+			has:     []string{active, delivery, live, "{grace: off, translate: true}", "node: node2"}, lacks: []string{tcp, "#move", "#delivery"},
 		},
 		"one node": {
 			servers: func(t *testing.T) []string { return startOnHosts(t, broker.Options{}, 2) },

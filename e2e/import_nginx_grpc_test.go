@@ -37,8 +37,7 @@ http {
 		t.Fatalf("nginx: %s", out)
 	}
 	config, stderr, code := run(t, "import", "nginx", conf)
-	// nginx has no equivalent of hooks and state_file, so check recommends them.
-	if code != 0 || strings.Count(stderr, "mqedge check:") != 1 || !strings.Contains(stderr, "or set exhook.state_file") {
+	if code != 0 || strings.Contains(stderr, "mqedge check:") {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	start(t, config)

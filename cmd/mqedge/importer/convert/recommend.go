@@ -10,9 +10,6 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// TranslateComment is the warning beside a live_move section that the import writes on one line.
-const TranslateComment = "translate stops EMQX's mqtt.ignore_loop_deliver from working"
-
 // clusters returns the protocols of the upstreams that send MQTT clients to several brokers, by name.
 func (d *Draft) clusters() map[string]string {
 	found := map[string]string{}
