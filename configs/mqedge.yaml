@@ -476,8 +476,9 @@ upstreams:
       # publishes a test message on each node, and watches for it on the others. If EMQX needs no login, `delivery: {}` is enough.
       #delivery:
         # What to do with a node that is cut off. `avoid` sends it no new or moved clients. `close` also disconnects its clients gradually,
-        # within `drain.over`. `report` only reports the problem.
-        #on_split: avoid
+        # within `drain.over`. `avoid_then_close` disconnects them only once the node has been cut off for a minute, because a short split
+        # often only delays their messages. `report` only reports the problem.
+        #on_split: avoid_then_close
         #username: ""               # The MQTT user name for the delivery check.
         #password: ""               # The password for the delivery check. `${file:/path}` reads it from a file.
         # The prefix of the delivery check's topics. Write `$SYS/mqedge` to keep the test messages away from a `message.publish` hook,
