@@ -265,6 +265,6 @@ func (n *Node) Problem() error {
 		cmp.Or(loopback, n.membership.ownAddressProblem()),
 		n.keysLoaded.Err(problem.FileUnusable, "gossip key_file", "gossip.key_file could not be reloaded, so the previous keys stay in use"),
 		n.stateFile.written.Err(problem.StateNotSaved, "gossip state_file",
-			"gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
+			"the gossip state file cannot be written, so endpoints will be unknown after a restart"),
 	)
 }

@@ -197,7 +197,7 @@ func TestAStateFileThatCannotBeWrittenIsAProblemUntilItIsWritten(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "missing")
 		n := m.start(t, Options{StateFile: filepath.Join(dir, "state")})
 		announce(t, m.start(t, Options{Name: "agent", Join: join(n)}), at("emqx", "10.0.0.1:1883")...)
-		hasProblem(t, n, "gossip.state_file cannot be written")
+		hasProblem(t, n, "the gossip state file cannot be written")
 		must.Succeed(t, os.Mkdir(dir, 0o700))
 		hasProblem(t, n, "")
 	})

@@ -82,12 +82,7 @@ func (f *stateFile) saveRegularly(ctx context.Context, save func() error) {
 	ticker := time.NewTicker(saveInterval)
 	defer ticker.Stop()
 	var failure string
-	for stopped := false; !stopped; {
-		select {
-		case <-ctx.Done():
-			stopped = true
-		case <-ticker.C:
-		}
+	saveAndReport := func() {
 		err := f.written.Set(save())
 		if err != nil && err.Error() != failure {
 			f.log.Warn("gossip state file cannot be written; endpoints will be unknown after a restart", "file", f.path, "error", err)
@@ -96,6 +91,17 @@ func (f *stateFile) saveRegularly(ctx context.Context, save func() error) {
 		if err != nil {
 			failure = err.Error()
 		}
+	}
+	if f.inherited != nil { // The predecessor may have had no file.
+		saveAndReport()
+	}
+	for stopped := false; !stopped; {
+		select {
+		case <-ctx.Done():
+			stopped = true
+		case <-ticker.C:
+		}
+		saveAndReport()
 	}
 }
 
