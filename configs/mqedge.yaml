@@ -72,9 +72,9 @@ drain:
   # reconnect after this packet.
   send_disconnect: false
 
-# The file that keeps drains, blocked clients and the shares set with `mqedge route` across restarts. By default, it is in
-# `$STATE_DIRECTORY`, which systemd sets. Without that variable, its path is `gossip.state_file` with `.records` appended. If neither is
-# set, mqedge saves nothing.
+# The file that keeps drains, blocked clients and the shares set with `mqedge route` across restarts. By default, it is in the state
+# directory, and named after this file, as in `mqedge.yaml.records`. If `gossip.state_file` is set and `$STATE_DIRECTORY` is not, the
+# default is `gossip.state_file` with `.records` appended.
 state_file: ""
 
 # Reloads the configuration file once it has changed and then stayed the same for 2 s (hot reload). If the new file is invalid, the running
@@ -499,8 +499,8 @@ upstreams:
         # The hook's name, as EMQX 5 spells it.
         #- name: client.authenticate
           #topics: []               # The topic filters for a message hook such as `message.publish`. An empty list matches every topic.
-      # The file that keeps the registered hooks and the known EMQX nodes across restarts. It contains no passwords. Each upstream needs its
-      # own file, in a writable directory.
+      # The file that keeps the registered hooks and the known EMQX nodes across restarts. It contains no passwords. By default, it is in
+      # the state directory, as in `mqedge.yaml.hooks-UPSTREAM`. Each upstream needs its own file.
       #state_file: ""
       # How long mqedge waits for a hook server's response. With 0, mqedge waits for EMQX's `request_timeout` minus a margin of 250 ms or
       # 10%, whichever is less. If you make it wait less than that, even a brief pause of your hook servers can make logins fail.
@@ -574,7 +574,8 @@ upstreams:
   # Accepts members, and the endpoints that they announce, only from these networks. Without this key, any address is accepted. An empty
   # list is an error.
   #allow: []
-  # A file that saves the endpoints learned through gossip, so that they are known at once after a restart.
+  # The file that saves the endpoints learned through gossip, so that they are known at once after a restart. By default, it is in the
+  # state directory, as in `mqedge.yaml.gossip`.
   #state_file: ""
   # What this edge shares with other edges, besides endpoints. `drains` shares the effects of commands such as `mqedge drain` and `mqedge
   # kick --for`. `health` shares what the edge has observed about the endpoints' health. `tickets` shares the keys for TLS session tickets.
