@@ -22,7 +22,7 @@ type Options struct {
 	ClientID string               // The beginning of the client ids. Each connection adds a random part.
 	Interval time.Duration        // The length of a round. 0 is a second.
 	Before   map[string]Judgement // From [Check.Judgements] of the previous process.
-	Changed  func()               // It is called when nodes are withheld, restored, to be emptied or unreachable. It may be nil, and must not block.
+	Changed  func()               // Called when nodes are withheld, restored, to be emptied or unreachable. It may be nil; it must not block.
 	Log      *slog.Logger
 }
 

@@ -41,7 +41,8 @@ func TestADeadEdgeFailsAWaitUnlessItHasReportedThatItIsEmpty(t *testing.T) {
 		now := time.Unix(1_800_000_000, 0)
 		w.Judge(w.Complete(Progress{Edges: c.before}), now)
 		later := w.Complete(Progress{
-			Edges: []EdgeProgress{{"edge-1", Report{State: Complete}}}, Dead: []string{"two"}, Unreachable: []UnreachableEdge{{"edge-2", "two"}},
+			Edges: []EdgeProgress{{"edge-1", Report{State: Complete}}},
+			Dead:  []string{"two"}, Unreachable: []UnreachableEdge{{"edge-2", "two"}},
 		})
 		w.Judge(later, now)
 		if got := w.Judge(later, now.Add(maxSilence)); got != c.want {
