@@ -16,9 +16,10 @@ import (
 // Each testdata/COMMIT.json is the gossip.state_file that the program of that commit wrote when it stopped. The edge knew a running agent
 // and a killed one, and had been given the commands that its version has. COMMIT.txt lists the content, decoded without this package.
 //
-// 85c2d3c first wrote the format. 155e789 added shares and blocks, and 14d0f7ea the label and shadows.
+// 85c2d3c first wrote the format. 155e789 added shares and blocks, and 14d0f7ea the label and shadows. The version after 021041bf added
+// stopped members, and wrote stopped.json for an edge whose only agent had stopped.
 func TestStoredStateFilesOpenWhole(t *testing.T) {
-	for _, commit := range []string{"85c2d3c", "155e789", "14d0f7ea", "021041bf"} {
+	for _, commit := range []string{"85c2d3c", "155e789", "14d0f7ea", "021041bf", "stopped"} {
 		t.Run(commit, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				file := "testdata/" + commit + ".json"
@@ -43,7 +44,11 @@ func listKnown(n *Node) string {
 	add := func(format string, values ...any) { lines = append(lines, fmt.Sprintf(format+"\n", values...)) }
 	utc := func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 	for _, m := range n.catalog.members {
-		add("member %s %s since=%s unconfirmed=%t foreign=%t", m.Name, m.Addr, utc(m.Since), m.Unconfirmed, m.Foreign)
+		stopped := ""
+		if m.Stopped {
+			stopped = " stopped"
+		}
+		add("member %s %s since=%s unconfirmed=%t foreign=%t%s", m.Name, m.Addr, utc(m.Since), m.Unconfirmed, m.Foreign, stopped)
 	}
 	for _, s := range n.catalog.sets {
 		add("set %s sequence=%d heard=%s", s.origin, s.seq, utc(s.lastAlive))
