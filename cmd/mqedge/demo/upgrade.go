@@ -21,7 +21,7 @@ import (
 
 // childConfig is the configuration of the edge that is upgraded. Its argument is the address of a node. It has a token, because a
 // sandbox such as gVisor cannot tell it that the demo runs as its own user.
-const childConfig = `admin: {bind: "127.0.0.1:0", token_file: admin.token}
+const childConfig = `admin: {bind: "127.0.0.1:0", token_file: token}
 state_file: state.json
 listeners:
   mqtts:
@@ -94,7 +94,7 @@ func (d *demo) upgradeChild(ctx context.Context) (kept int, err error) {
 func writeChildFiles(dir, node string, pair certs.KeyPair) error {
 	return errors.Join(
 		os.WriteFile(filepath.Join(dir, "mqedge.yaml"), fmt.Appendf(nil, childConfig, node), 0o600),
-		os.WriteFile(filepath.Join(dir, "admin.token"), []byte(rand.Text()), 0o600),
+		os.WriteFile(filepath.Join(dir, "token"), []byte(rand.Text()), 0o600),
 		os.WriteFile(filepath.Join(dir, "cert.pem"), pair.CertPEM, 0o600),
 		os.WriteFile(filepath.Join(dir, "key.pem"), pair.KeyPEM, 0o600),
 	)
@@ -147,7 +147,7 @@ func (c *child) await(ctx context.Context) (*admin.Client, *net.TCPAddr, error) 
 		return nil, nil, fmt.Errorf("the second edge did not start: %s", log)
 	}
 	client := admin.NewClient(string(found[1]))
-	token, err := tokenfile.Read(filepath.Join(filepath.Dir(c.logFile), "admin.token"))
+	token, err := tokenfile.Read(filepath.Join(filepath.Dir(c.logFile), "token"))
 	if err != nil {
 		return nil, nil, err
 	}
