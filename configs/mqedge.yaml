@@ -73,8 +73,8 @@ drain:
   send_disconnect: false
 
 # The file that keeps drains, blocked clients and the shares set with `mqedge route` across restarts. By default, it is in the state
-# directory, and named after this file, as in `mqedge.yaml.records`. If `gossip.state_file` is set and `$STATE_DIRECTORY` is not, the
-# default is `gossip.state_file` with `.records` appended.
+# directory (see `mqedge run --help`), and named after the configuration file, as in `mqedge.yaml.records`. If `gossip.state_file` is set
+# and `$STATE_DIRECTORY` is not, the default is `gossip.state_file` with `.records` appended.
 state_file: ""
 
 # Reloads the configuration file once it has changed and then stayed the same for 2 s (hot reload). If the new file is invalid, the running
@@ -388,11 +388,13 @@ upstreams:
     live_move:
       # The minimum time for which EMQX keeps a client's session and delays its will after a connection ends, rounded up to whole seconds.
       # This keeps a live move from ending the session or publishing the will. It applies to MQTT 5 clients and to those that `translate`
-      # converts. For EMQX 6, write `1s`. For EMQX 4 or 5, write `"off"`, which prolongs no session, but still delays the wills of
-      # persistent sessions by 1 s. The default `0s` prolongs no session and delays no will, but counts as `1s` if `translate` is on.
+      # converts. `"off"` prolongs no session, but still delays the wills of persistent sessions by 1 s. EMQX 6 needs `1s` to move clean
+      # sessions, but shared subscriptions can then lose messages. The default `0s` prolongs no session and delays no will, but counts as
+      # `1s` if `translate` is on.
       grace: 0s
       # Translates MQTT 3.1 and 3.1.1 to MQTT 5 for the clients that need MQTT 5 for a live move. Also set `grace`, because it otherwise
-      # becomes `1s`, which is meant for EMQX 6. WebSocket clients are translated only with `websocket.terminate`.
+      # becomes `1s`. EMQX's `mqtt.ignore_loop_deliver` does not apply to translated clients. WebSocket clients are translated only with
+      # `websocket.terminate`.
       translate: false
       # The session expiry that mqedge requests from EMQX when `translate` converts an MQTT 3 client with a persistent session. Without this
       # key, such clients are not translated. Write the value of EMQX's `mqtt.session_expiry_interval`, because EMQX does not apply that
