@@ -27,14 +27,22 @@ type recommendation struct {
 // upstreamsOf returns the upstreams of a configuration, with the recommended keys that are comments too.
 func upstreamsOf(t *testing.T, text string) map[string]recommendation {
 	t.Helper()
+	return parseUpstreams(t, regexp.MustCompile(`#(active|delivery|move|live_move|translate|grace):`).ReplaceAllString(text, "$1:"))
+}
+
+func parseUpstreams(t *testing.T, text string) map[string]recommendation {
+	t.Helper()
 	var file struct{ Upstreams map[string]recommendation }
-	text = regexp.MustCompile(`#(active|delivery|move|live_move|translate|grace):`).ReplaceAllString(text, "$1:")
 	must.Succeed(t, yaml.Unmarshal([]byte(text), &file))
 	return file.Upstreams
 }
 
 func TestTheManualAndTheExamplesHaveTheRecommendedUpstream(t *testing.T) {
-	want := upstreamsOf(t, string(starter.Setup{Nodes: []string{"a:1", "b:1"}}.File()))["emqx"]
+	nodes := []string{"a:1", "b:1"}
+	untested := upstreamsOf(t, string(starter.Setup{Nodes: nodes}.File()))["emqx"]
+	afterTest := starter.Setup{Nodes: nodes, LiveMoves: true, LiveMoveSection: true, Translate: true}
+	tested := untested
+	tested.LiveMove = parseUpstreams(t, string(afterTest.File()))["emqx"].LiveMove
 	// These explain their own type of check.
 	otherChecks := map[string]string{"mqtt-over-websocket.yaml": "tcp", "sticky-clients.yaml": "emqx"}
 	texts := map[string]string{"../deploy/packages/mqedge.yaml": read(t, "../deploy/packages/mqedge.yaml")}
@@ -47,6 +55,10 @@ func TestTheManualAndTheExamplesHaveTheRecommendedUpstream(t *testing.T) {
 	const page = "start/first-edge.md"
 	texts[page] = strings.TrimSuffix(firstUpstream.FindString(read(t, page)), "```")
 	for file, text := range texts {
+		want := untested
+		if file == page { // It shows what init writes after testing the nodes.
+			want = tested
+		}
 		upstreams := upstreamsOf(t, text)
 		if len(upstreams) == 0 {
 			t.Errorf("%s has no upstream", file)
@@ -75,6 +87,27 @@ func TestTheProductionPageShowsTheExampleFile(t *testing.T) {
 	_, example, _ := strings.Cut(read(t, "../configs/examples/production.yaml"), "\n\n") // The page omits the opening comment.
 	if shown != example {
 		t.Errorf("start/production.md has\n%s\nand the example has\n%s", shown, example)
+	}
+}
+
+func TestNoRecommendedFileNamesAStateFile(t *testing.T) {
+	texts := make(map[string]string)
+	for _, file := range glob(t, "../configs/examples/*.yaml", "../cmd/mqedge/starter/*.tmpl", "../deploy/packages/*.yaml") {
+		if filepath.Base(file) != "exhook-central.yaml" { // The default would not find the files of a site that runs this example.
+			texts[file] = read(t, file)
+		}
+	}
+	for _, page := range manual(t) {
+		for _, b := range blocks(read(t, page), "yaml") {
+			if b.whole {
+				texts[page] += b.text
+			}
+		}
+	}
+	for file, text := range texts {
+		if strings.Contains(text, "state_file:") {
+			t.Errorf("%s sets state_file, although every state file has a default", file)
+		}
 	}
 }
 
