@@ -69,7 +69,7 @@ func (g dockerGuide) section(heading string) []string {
 func (g dockerGuide) configure(node, bind string) {
 	g.t.Helper()
 	commands := strings.Join(g.section("Write the configuration"), " && ")
-	g.run(replaceAll(g.t, commands, map[string]string{"init 127.0.0.1": "init " + node + " --bind " + bind}))
+	g.run(replaceAll(g.t, commands, map[string]string{"init 127.0.0.1 --bind 127.0.0.1": "init " + node + " --bind " + bind}))
 	g.install("mqedge/mqedge.yaml")
 }
 

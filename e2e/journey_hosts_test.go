@@ -91,10 +91,10 @@ func (j hostsJourney) addHost() {
 
 func (j hostsJourney) retireHost() {
 	commands := j.commandsFor(3, "Retire a host")
-	j.shell.run(commands[0], commands[1]+" --over 0s", commands[2])
+	j.shell.run(commands[0]+" --over 0s", commands[1])
 	j.stopHost(3, syscall.SIGTERM)
 	j.awaitNodes()
-	j.shell.run(commands[3:]...)
+	j.shell.run(commands[2:]...)
 }
 
 // replaceHost restores a failed host's file on a host with another name and address.

@@ -183,7 +183,7 @@ func (j *journey) addEdge() {
 
 // restartCommand returns the maintenance guide's rolling restart, with other nodes and another command for restarting one of them.
 func (j *journey) restartCommand(nodes []string, restartOne string) string {
-	parts := regexp.MustCompile(`(?s)^(mqedge rolling-restart)(?: \S+=\S+)+(.* --rebalance\b.*?) -- `)
+	parts := regexp.MustCompile(`(?s)^(?:sudo )?(mqedge rolling-restart)(?: \S+=\S+)+(.* --rebalance\b.*?) -- `)
 	for _, command := range commandsIn(string(mustRead(j.t, restartGuide))) {
 		if m := parts.FindStringSubmatch(command); m != nil && !strings.Contains(command, "--dry-run") {
 			return fmt.Sprintf("%s %s --over 0s%s -- %s {}", m[1], strings.Join(nodes, " "), m[2], restartOne)
