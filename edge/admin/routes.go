@@ -62,7 +62,7 @@ POST /api/v1/reopen                 opens the log files again
 POST /api/v1/stop                   drains the process and ends it
 POST /api/v1/listeners/NAME/routes/UPSTREAM   ?share=20% &local=true
 POST /api/v1/listeners/NAME/move/force   forces the move that its shares have caused: ?local=true
-POST /api/v1/upstreams/NAME/endpoints/ADDR/drain   ?over=30s &keep=true &force=true &local=true; ADDR is an address or a name
+POST /api/v1/upstreams/NAME/endpoints/ADDR/drain   ?over=30s &keep=true &force=true &local=true &unless_empty=true; ADDR is an address or a name
 POST /api/v1/upstreams/NAME/endpoints/ADDR/enable  ?local=true
 POST /api/v1/upstreams/NAME/rebalance   ?over=30s &force=true &local=true
 POST /api/v1/upstreams/NAME/rebalance/cancel   ?local=true
