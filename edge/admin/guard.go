@@ -11,7 +11,8 @@ import (
 type permission int
 
 const (
-	// needsControl is for changes. It takes the admin token, or an owner if there is no token file. As the zero value, it is the default.
+	// needsControl is for changes. It takes the admin token, or without a token file an owner, on loopback. As the zero value, it is
+	// the default.
 	needsControl permission = iota
 	// needsProfiles takes the admin token or an owner, on loopback.
 	needsProfiles
@@ -63,6 +64,11 @@ func (g *guard) authorizeChange(r *http.Request) (*refusal, error) {
 	const whatNeeds = "changes need"
 	if g.hasTokenFile() {
 		return g.tokens.require(r, adminToken, whatNeeds)
+	}
+	// An address beyond loopback is meant for other hosts. Their requests can arrive through a forwarder that runs as root, as with the
+	// published ports of a rootless container.
+	if !g.loopback {
+		return forbid("changes are refused because %s: %s, or bind admin to 127.0.0.1", beyondLoopback, setToken), nil
 	}
 	if g.origins.Check(r) != nil {
 		return forbid("changes are refused from web pages of another origin: use the dashboard at this address, or %s", setToken), nil

@@ -29,6 +29,9 @@ const setToken = "set " + tokenKey + " and send that token"
 // userUnknown is in the refusal of a server without a token file on which not even root is recognised.
 const userUnknown = "mqedge cannot tell which user has sent the request"
 
+// beyondLoopback is in the refusal of a change by a server without a token file that other hosts can reach.
+const beyondLoopback = "the admin address is not a loopback address and has no token"
+
 // ErrForbidden matches the error of a [Client] whose request was refused because of its sender.
 var ErrForbidden = errors.New("the request needs sudo or a token")
 
@@ -45,7 +48,6 @@ func AsksForToken(err error) bool { return strings.Contains(err.Error(), tokenHe
 
 // RefusesAllChanges reports whether an error that a server has sent says that it accepts no change, whatever the request contains.
 func RefusesAllChanges(err error) bool {
-	const beyondLoopback = "the admin address is not a loopback address and has no token" // Only commit 021041bf refuses for this reason.
 	return strings.Contains(err.Error(), userUnknown) || strings.Contains(err.Error(), beyondLoopback)
 }
 

@@ -36,7 +36,7 @@ func (l pipeListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0,
 func TestASlowReloadIsAnsweredAsLongAsTheCommandWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &process{reloading: make(chan struct{}, 1), release: make(chan struct{})}
-		s := New(Options{Source: p, Control: p, Gatherer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler)})
+		s := New(Options{Source: p, Control: p, Gatherer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler), IsOwner: owner})
 		ctx, stop := context.WithCancel(t.Context())
 		l := make(pipeListener)
 		served := make(chan error, 1)
