@@ -23,9 +23,8 @@ func (e *Edge) Successors() *container.Registry { return e.successors }
 // depend on which directories are writable or which names are taken, because the two containers must agree on it.
 func containerIdentity(c *configs.Config, configFile string) container.Identity {
 	id := container.Identity{StateFile: c.ExplicitStateFile(), Addresses: servedAddresses(c)}
-	if id.StateFile == "" && configFile != "" {
-		dir := cmp.Or(configs.StateDirectory(), configs.ImageStateDirectory(), filepath.Dir(configFile))
-		id.StateFile = filepath.Join(dir, filepath.Base(configFile)+statedir.CommandsSuffix)
+	if dir := cmp.Or(configs.StateDirectory(), configs.ImageStateDirectory()); id.StateFile == "" && dir != "" {
+		id.StateFile = filepath.Join(dir, filepath.Base(cmp.Or(configFile, "mqedge"))+statedir.CommandsSuffix)
 		if c.Gossip != nil {
 			id.FormerName = statedir.FormerCommands
 		}
