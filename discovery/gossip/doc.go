@@ -27,7 +27,8 @@
 //
 // A suspected endpoint is removed when the edge's own connections confirm that it fails ([Node.Failed]), or when [Options].SuspectLimit has
 // passed without a call of [Node.Works]. It is removed only while the service has another endpoint that is present, so losing contact with
-// the agents never empties a pool. An endpoint that was down or draining when its member stopped counts as failed.
+// the agents never empties a pool. The failed endpoint of a stopped member is always removed, and so is one that was down or
+// draining at the stop.
 //
 // If several members announce the same endpoint with different health, draining takes precedence over up, and up over down. The endpoint's
 // weight, tags and facts come from the live member that reports the winning health. If several members report that health, the member with

@@ -164,6 +164,20 @@ func TestTheNodesOfARetiredHostDisappearInEitherOrder(t *testing.T) {
 	})
 }
 
+func TestTheNodesOfTheLastRetiredHostDisappearToo(t *testing.T) {
+	withStopSite(t, func(t *testing.T, s *stopSite) {
+		go s.edge.Watch(t.Context(), "emqx", func([]Endpoint) {})
+		s.stopAgent()
+		s.edge.Failed("emqx", firstNode)
+		sees(t, s.edge, "emqx", secondNode+" suspected")
+		s.edge.Failed("emqx", secondNode)
+		sees(t, s.edge, "emqx")
+
+		announce(t, s.start("agent", stoppedAgentAddr), at("emqx", firstNode)...)
+		sees(t, s.edge, "emqx", firstNode)
+	})
+}
+
 func TestAnEdgeThatStartsDuringALongStopLearnsTheWorkingEndpoints(t *testing.T) {
 	withStopSite(t, func(t *testing.T, s *stopSite) {
 		s.stopAgent()

@@ -113,12 +113,12 @@ func (v *view) rebuild(c *catalog, now time.Time) bool {
 		}
 		lastSignOfLife := later(m.lastAlive, h.workedAt)
 		// No pool uses an endpoint that is down or draining, so nothing else would show that the node of a retired host is gone.
-		wasUnusableAtStop := m.Stopped && m.Health != Up
+		isRetired := m.Stopped && (h.failed || m.Health != Up)
 		if m.State == Present {
 			h.failed, h.expired = false, false
-		} else if v.anyPresent && (h.failed || wasUnusableAtStop || v.hasElapsed(lastSignOfLife, c.suspectLimit, now)) {
-			// A suspected endpoint expires if it has failed, or has shown no sign of life for suspectLimit. Another endpoint must be
-			// Present, so that losing contact with all announcers does not empty the pool.
+		} else if isRetired || v.anyPresent && (h.failed || v.hasElapsed(lastSignOfLife, c.suspectLimit, now)) {
+			// A suspected endpoint expires if it has failed, or has shown no sign of life for suspectLimit. Unless its member has said
+			// that it stops, another endpoint must be Present, so that losing contact with all announcers does not empty the pool.
 			h.expired = true
 		}
 		// A dead member's loopback endpoint is obsolete once its host announces the same port at another address.
