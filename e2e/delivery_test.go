@@ -233,21 +233,12 @@ func TestLongByDefaultClientsLeaveANodeThatIsOutsideForAMinute(t *testing.T) {
 	e.awaitActive("mqtt", 4)
 }
 
+// The split lasts for over a minute with `on_split: avoid`. After an upgrade and a reload, the default must act without a wait.
 func TestLongTheLengthOfASplitSurvivesAnUpgradeAndAReload(t *testing.T) {
 	t.Parallel()
-	lengthOfSplitSurvives(t, mqedge)
-}
-
-func TestCompatTheLengthOfASplitSurvivesTheUpgrade(t *testing.T) {
-	t.Parallel()
-	lengthOfSplitSurvives(t, previousProgram(t))
-}
-
-// lengthOfSplitSurvives lets a split last for over a minute with `on_split: avoid`. After an upgrade, the default must act without a wait.
-func lengthOfSplitSurvives(t *testing.T, first string) {
 	c := startCheckedCluster(t)
 	// The second edge has the default, and so shows when the minute is over.
-	e, clock := startUpgradableWith(t, first, c.config("emqx", checkLogin+", on_split: avoid")), start(t, c.config("emqx", checkLogin))
+	e, clock := startUpgradableWith(t, mqedge, c.config("emqx", checkLogin+", on_split: avoid")), start(t, c.config("emqx", checkLogin))
 	e.awaitVerdicts("emqx", "passes", 3)
 	e.connectSix("device", c.nodes[0])
 	c.nodes[0].SetFault(broker.NotDelivering)

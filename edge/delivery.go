@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/component"
@@ -50,12 +49,9 @@ func (p *planner) useDeliveryOf(name string, uncheckedPools []*balancer.Pool) (*
 		Followers: uncheckedPools, // They withhold the same nodes.
 	}
 	return component.Use(p.plan, component.Spec[*delivery.Check]{
-		Name:  "upstreams." + name + ".health.delivery",
-		State: component.Carry(&o.Before, (*delivery.Check).Judgements, "upstreams", name, "delivery").Optional(),
-		Open: func(*delivery.Check) (*delivery.Check, error) {
-			o.DateSplits(p.problems.Latest(), time.Now())
-			return delivery.New(o), nil
-		},
+		Name:      "upstreams." + name + ".health.delivery",
+		State:     component.Carry(&o.Before, (*delivery.Check).Judgements, "upstreams", name, "delivery").Optional(),
+		Open:      func(*delivery.Check) (*delivery.Check, error) { return delivery.New(o), nil },
 		Configure: func(c *delivery.Check) { c.Configure(config) },
 		Run:       func(ctx context.Context, c *delivery.Check) { c.Run(ctx) },
 		Close:     (*delivery.Check).Close,

@@ -2,12 +2,9 @@ package delivery
 
 import (
 	"encoding/json"
-	"errors"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -88,26 +85,13 @@ func TestALongSplitIntoHalvesMovesNobody(t *testing.T) {
 
 func TestTheLengthOfASplitSurvivesAnUpgrade(t *testing.T) {
 	const half = longSplitRounds / 2
-	for name, isPreviousRelease := range map[string]bool{"from this version": false, "from 021041bf": true} {
-		t.Run(name, func(t *testing.T) {
-			m := splitModel(t, 3, AvoidThenClose)
-			m.play(half - 1)
-			o := Options{Upstream: "emqx"}
-			now := time.Now()
-			var inherited []problem.Problem
-			if isPreviousRelease {
-				m.judge.nodes["2"].OutsideRounds = 0
-				p, _ := errors.AsType[problem.Problem](m.result.problem())
-				p.Since = now.Add(-half * time.Second)
-				inherited = append(inherited, p)
-			}
-			must.Succeed(t, json.Unmarshal(must.Value(json.Marshal(m.judge.nodes))(t), &o.Before))
-			o.DateSplits(inherited, now)
-			m.judge, m.rounds = New(o).judge, rounds{}
-			m.play(half - 1)
-			m.want("2:outside*")
-			m.play(1)
-			m.want("2:outside**")
-		})
-	}
+	m := splitModel(t, 3, AvoidThenClose)
+	m.play(half - 1)
+	o := Options{Upstream: "emqx"}
+	must.Succeed(t, json.Unmarshal(must.Value(json.Marshal(m.judge.nodes))(t), &o.Before))
+	m.judge, m.rounds = New(o).judge, rounds{}
+	m.play(half - 1)
+	m.want("2:outside*")
+	m.play(1)
+	m.want("2:outside**")
 }
