@@ -19,7 +19,7 @@ import (
 func loopbackReminder(upstreams []string) string {
 	return "Loopback: MQTT clients of other hosts now reach the brokers of " + strings.Join(upstreams, ", ") + " from 127.0.0.2, because " +
 		"EMQX's default ACL lets 127.0.0.1 use every topic. If access_rules or a firewall admit only 127.0.0.1, add the new address. " +
-		"If a back end on another host subscribes to # or $SYS/#, give it an ACL rule."
+		"If a back end subscribes to # or $SYS/#, give it an ACL rule, unless it connects to a loopback address."
 }
 
 // findLoopbackBrokers returns the names of the upstreams whose brokers see remote clients at 127.0.0.2, in ascending order.
