@@ -45,7 +45,8 @@ access_log:
 admin:
   bind: 127.0.0.1:9901              # The admin server's address. `""` turns the server off.
   # A file with a secret token. Every change must then send it, even from root. It also lets other users and hosts see clients, events and
-  # the configuration. Without a token, only root and mqedge's own user on its host can see those or make changes.
+  # the configuration. Without a token, only root and mqedge's own user on its host can see those, and make changes if `bind`
+  # is on loopback.
   token_file: ""
   # Requires a token for all reading, also from root, and also for the status and the metrics, which are otherwise open and name no client.
   # `/livez` and `/readyz` never need a token.

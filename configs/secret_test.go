@@ -88,6 +88,20 @@ upstreams:
 	}
 }
 
+func TestAnEmptySecretFileIsReportedWhateverElseTheValueHas(t *testing.T) {
+	dir := t.TempDir()
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "token"), []byte("\n"), 0o600))
+	for _, value := range []string{"${file:token}", "Bearer ${file:token}"} {
+		_, problems := parseText(dir, `
+listeners: {mqtt: {bind: ":1883", upstream: emqx}}
+upstreams: {emqx: {endpoints: [10.0.0.1:1883], health: {active: {type: emqx, authorization: "`+value+`"}}}}
+`)
+		if len(problems) != 1 || !strings.Contains(problems[0].Message, "token is empty") {
+			t.Errorf("the problems of %q are %v, want that the file is empty", value, problems)
+		}
+	}
+}
+
 func TestTheMessageAboutAnUnquotedSecretDoesNotShowIt(t *testing.T) {
 	for _, place := range []string{
 		"upstreams: {emqx: {health: {delivery: {username: u, password: VALUE }}}}",
