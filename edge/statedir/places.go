@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -28,7 +29,7 @@ func (d *Directory) places(explicit Files) (all []place) {
 		}
 	}
 	addBeside := func(file, name string) {
-		if dir := filepath.Dir(file); !isPublic(dir) {
+		if dir := filepath.Dir(file); !isPublic(dir) && !isVirtual(dir) {
 			add(place{dir: dir, name: name})
 		}
 	}
@@ -63,6 +64,9 @@ func isPublic(dir string) bool {
 	info, err := os.Stat(dir)
 	return err == nil && info.Mode()&fs.ModeSticky != 0 && info.Mode()&writableByOthers != 0
 }
+
+// isVirtual reports whether dir belongs to the kernel, as it does for a configuration from a pipe, such as /dev/stdin or /dev/fd/63.
+func isVirtual(dir string) bool { return dir == "/dev" || dir == "/dev/fd" || strings.HasPrefix(dir, "/proc/") }
 
 // makeWritable creates the directory if that is allowed, and reports whether this process may create files in it.
 func (p place) makeWritable() bool {
