@@ -119,6 +119,9 @@ Exit codes:
 			if err != nil {
 				return &failure{exitFailed, err}
 			}
+			if err := r.setAsideEarlierState(s); err != nil {
+				return &failure{exitFailed, errors.Join(err, removeFiles(written))}
+			}
 			if wantsFastFailover {
 				r.adviseFastFailover(s)
 			}

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
+	"github.com/mqedge/mqedge/edge/statedir"
 )
 
 // The files that init creates.
@@ -76,6 +78,20 @@ func writeSetup(s *starter.Setup) (names []string, err error) {
 		credentials = append(credentials, setupFile{testCertFile, cert, 0o644}, setupFile{testKeyFile, key, 0o600})
 	}
 	return createFiles(append(configurationsOf(*s), credentials...))
+}
+
+// setAsideEarlierState keeps the new configurations from inheriting the drains and endpoints of deleted ones.
+func (r *initReport) setAsideEarlierState(s starter.Setup) error {
+	for _, f := range configurationsOf(s) {
+		renamed, err := statedir.SetAside(f.name)
+		if err != nil {
+			return fmt.Errorf("the state of an earlier %s would apply to the new one: %w: run init in another directory", f.name, err)
+		}
+		if len(renamed) > 0 {
+			r.say("moved the state of an earlier %s to %s", f.name, strings.Join(renamed, ", "))
+		}
+	}
+	return nil
 }
 
 // createFiles creates all files or none, and returns their names.

@@ -351,3 +351,27 @@ func TestADamagedOwnerFileDoesNotHideTheState(t *testing.T) {
 		p.start(t).want(t, "state")
 	}
 }
+
+func TestAConfigurationFromAPipeKeepsItsStateInTheUsersDirectory(t *testing.T) {
+	for _, pipe := range []string{"/dev/stdin", "/dev/fd/63", "/proc/self/fd/63"} {
+		p := newProcess(t)
+		p.ConfigFile = pipe
+		if dir := filepath.Dir(p.assign(t).Commands); dir != userDirectory() {
+			t.Errorf("the state of %s is in %s, want %s", pipe, dir, userDirectory())
+		}
+	}
+}
+
+func TestANewConfigurationStartsWithoutTheStateOfAStoppedProcess(t *testing.T) {
+	p := newProcess(t)
+	r := p.start(t).keep(t, "earlier", time.Hour)
+	if renamed := must.Value(SetAside(p.ConfigFile))(t); len(renamed) > 0 {
+		t.Errorf("the files of a running process were renamed to %q", renamed)
+	}
+	r.Close()
+	renamed := must.Value(SetAside(p.ConfigFile))(t)
+	if len(renamed) != 3 || string(must.Value(os.ReadFile(renamed[0]))(t)) != "earlier" {
+		t.Errorf("the renamed files are %q, want three with their content", renamed)
+	}
+	p.start(t).want(t, "")
+}
