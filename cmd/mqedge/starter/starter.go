@@ -47,7 +47,7 @@ func GraceComment(isOn, isNeeded bool) string {
 	case isNeeded:
 		return "clean sessions reconnect in a drain; grace: 1s moves them live, but can lose messages of shared subscriptions"
 	}
-	return "these nodes need no grace; with EMQX 6, clean sessions would reconnect in a drain"
+	return "before EMQX 6, clean sessions move live without a grace"
 }
 
 // SidecarAdmin is the admin address of a sidecar. Another mqedge on the same host may have the default one.
