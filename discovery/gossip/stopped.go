@@ -64,8 +64,7 @@ func (ms *membership) noteStops(now time.Time) {
 		if !r.Applies(now) {
 			continue
 		}
-		name := string(r.Value)
-		m := c.members[name]
+		m := c.members[string(r.Value)]
 		if m == nil {
 			m = c.addStoppedMember(r)
 		}
@@ -73,7 +72,7 @@ func (ms *membership) noteStops(now time.Time) {
 			continue
 		}
 		m.Stopped, m.Unconfirmed = true, false
-		c.markDirty(c.sets[name])
+		c.markDirty(c.sets[m.Name])
 		ms.membersChanged(now)
 		if !m.Alive {
 			ms.onGone() // The member no longer counts as one that may still have clients.

@@ -30,9 +30,11 @@ func (r *revealing) LatestUpgrade() *upgrade.Report { return r.s.Upgrade }
 
 func newRevealing() acts {
 	const call, route = "refused: Internal, no row for alice (3 of 3 within 10s)", "username alice; share"
-	l := Listener{Name: "mqtt", Shares: &maintenance.Shares{ByHand: []maintenance.ByHand{{Route: route}}}}
-	l.LastRefusal = "identity_mismatch: the user name is alice"
-	l.Routes = []proxy.RouteStats{{Name: "share"}, {Name: route, Redirect: "https://example.com/alice"}, {}}
+	l := Listener{
+		Name: "mqtt", Shares: &maintenance.Shares{ByHand: []maintenance.ByHand{{Route: route}}},
+		LastRefusal: "identity_mismatch: the user name is alice",
+		Routes:      []proxy.RouteStats{{Name: "share"}, {Name: route, Redirect: "https://example.com/alice"}, {}},
+	}
 	e := Endpoint{Provider: &exhook.ProviderStatus{LastError: "OnClientAuthenticate: Unknown, alice"}}
 	e.Reason, e.Cause = call, call
 	s := Status{

@@ -1,9 +1,6 @@
 package peers
 
 import (
-	"crypto/tls"
-	"log/slog"
-	"net"
 	"slices"
 	"strconv"
 	"testing"
@@ -11,8 +8,6 @@ import (
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/internal/records"
-	"github.com/mqedge/mqedge/internal/test/must"
-	"github.com/mqedge/mqedge/internal/test/testcert"
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
@@ -48,29 +43,6 @@ func TestAllEdgesWriteWithTheOldestSecret(t *testing.T) {
 			t.Errorf("%v", got)
 		}
 	}
-}
-
-// resumesAtAnotherEdge reports whether two listeners with these secrets accept each other's session tickets.
-func resumesAtAnotherEdge(t *testing.T, secrets *certs.SharedSecrets) (resumed bool) {
-	t.Helper()
-	root := testcert.NewCA(t)
-	cert, key := testcert.PEM(t, root, testcert.Loopback())
-	options := certs.Options{Certificates: []certs.KeyPair{{CertPEM: cert, KeyPEM: key}}}
-	config := &tls.Config{
-		RootCAs: testcert.Pool(root), ServerName: "127.0.0.1", ClientSessionCache: tls.NewLRUClientSessionCache(1),
-		MaxVersion: tls.VersionTLS12, // The ticket is then part of the handshake.
-	}
-	for range 2 {
-		store := must.Value(certs.Open("mqtts", options, certs.NewSharedTickets("mqtts", secrets), slog.New(slog.DiscardHandler)))(t)
-		clientEnd, serverEnd := net.Pipe()
-		served := make(chan error, 1)
-		go func() { served <- tls.Server(serverEnd, store.ServerConfig()).Handshake() }()
-		client := tls.Client(clientEnd, config)
-		must.Succeed(t, client.Handshake())
-		must.Succeed(t, <-served)
-		resumed = client.ConnectionState().DidResume
-	}
-	return resumed
 }
 
 func FuzzSharedSecrets(f *testing.F) {

@@ -16,7 +16,7 @@ func FuzzOwnerFile(f *testing.F) {
 	dir := f.TempDir()
 	testfuzz.Fuzz(f, func(t *testing.T, content []byte) {
 		write(t, filepath.Join(dir, "mqedge.yaml.owner"), string(content))
-		c := &claim{place: place{dir: dir, name: "mqedge.yaml"}}
+		c := &claim{dir: dir, name: "mqedge.yaml"}
 		c.takeName(self)
 		if c.file == nil {
 			t.Fatalf("%s has no owner file", c.prefix)

@@ -66,7 +66,9 @@ func isPublic(dir string) bool {
 }
 
 // isVirtual reports whether dir belongs to the kernel, as it does for a configuration from a pipe, such as /dev/stdin or /dev/fd/63.
-func isVirtual(dir string) bool { return dir == "/dev" || dir == "/dev/fd" || strings.HasPrefix(dir, "/proc/") }
+func isVirtual(dir string) bool {
+	return dir == "/dev" || dir == "/dev/fd" || strings.HasPrefix(dir, "/proc/")
+}
 
 // makeWritable creates the directory if that is allowed, and reports whether this process may create files in it.
 func (p place) makeWritable() bool {

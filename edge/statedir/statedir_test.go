@@ -26,11 +26,9 @@ func newProcess(t *testing.T) process {
 	t.Setenv("XDG_STATE_HOME", "")
 	t.Setenv("HOME", resolved(t.TempDir()))
 	return process{
-		Options: Options{ConfigFile: newConfigFile(t), Log: slog.New(slog.DiscardHandler)},
-		Settings: Settings{
-			Explicit:  Files{Hooks: map[string]string{"hooks": ""}},
-			Listeners: []string{":1883"}, Admin: ":9901", Cluster: "blue", AcceptsDevices: true, WorthKeeping: true,
-		},
+		ConfigFile: newConfigFile(t), Log: slog.New(slog.DiscardHandler),
+		Explicit:  Files{Hooks: map[string]string{"hooks": ""}},
+		Listeners: []string{":1883"}, Admin: ":9901", Cluster: "blue", AcceptsDevices: true, WorthKeeping: true,
 	}
 }
 
