@@ -140,8 +140,8 @@ func TestRemoteChangesNeedAToken(t *testing.T) {
 
 	none := start(t, "admin: {bind: \"0.0.0.0:0\"}\n"+config)
 	useLoopback(none)
-	if status, body, _ := none.request("POST", "/api/v1/reload", "x"); status != 200 {
-		t.Errorf("as mqedge's user, without a token file: %d %s", status, body)
+	if status, body, _ := none.request("POST", "/api/v1/reload", "x"); status != 403 || !strings.Contains(body, "admin.token_file") {
+		t.Errorf("without a token file: %d %s", status, body)
 	}
 	none.call("GET", "/metrics")
 	if status, _, _ := none.request("GET", "/debug/pprof/", ""); status != 403 {

@@ -70,9 +70,8 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 	e := start(t, documented(t, "reference/routes.md", "Everything on port 443", map[string]string{
 		"0.0.0.0:443": "127.0.0.1:0", "cert.pem": pair.cert, "key.pem": pair.key, "10.0.0.0/21": "127.0.0.1/32",
 		"10.0.5.11:18083": dashboard.Listener.Addr().String(), "10.0.5.11:1883": emqx.Addr(), "websocket_port: 8083": "websocket_port: " + webSocketPort, "10.0.3.11:1883": gateways.Addr(),
-		"${STATE_DIRECTORY:-.}": t.TempDir(),
-		"10.0.9.0/24":           "127.0.0.0/24",
-		"10.0.6.11:9000":        startProvider(t, "127.0.0.1:0", "client.authenticate", "client.authorize", "message.publish").addr,
+		"10.0.9.0/24":    "127.0.0.0/24",
+		"10.0.6.11:9000": startProvider(t, "127.0.0.1:0", "client.authenticate", "client.authorize", "message.publish").addr,
 	}))
 	addr := e.addr("front")
 	host, port, err := net.SplitHostPort(addr)

@@ -48,8 +48,7 @@ func TestAccessIsWhatAChangingCallWouldMeet(t *testing.T) {
 	}{
 		{loopback, "127.0.0.1", `{"changes":"open","allowed":true,"reason":""}`},
 		{loopback, "evil.example", `{"error":"requests for the host name`},
-		{anywhere, "127.0.0.1", `{"changes":"open","allowed":true,"reason":""}`},
-		{anywhere, "evil.example", `{"changes":"refused","allowed":false,"reason":"changes need a token for the host name`},
+		{anywhere, "127.0.0.1", `{"changes":"refused","allowed":false,"reason":"changes are refused because the admin address is not a loopback address`},
 	} {
 		if got := ask(t, http.MethodGet, serve(t, &process{}, test.bind, ""), "/api/v1/access", "Host: "+test.host); !strings.HasPrefix(got.body, test.want) {
 			t.Errorf("%s %s: %s", test.bind, test.host, got.body)
