@@ -9,7 +9,7 @@
 // Each route states the permission that it needs, and guard.go decides who has it. An owner is a process on this host that runs as root or
 // as mqedge's user (caller.go).
 //
-//   - A change needs the admin token. Without a token file, it needs an owner.
+//   - A change needs the admin token. Without a token file, it needs an owner, and a server on loopback.
 //   - A response that may name clients or show the configuration needs an owner, the admin token or the read token (tokens.go).
 //   - Everybody who reaches the address may read the metrics and the status, from which overview.go removes the details for them.
 //   - With admin.protect_reads, all reading needs a token, except for the probes /livez and /readyz and the dashboard's static files.
