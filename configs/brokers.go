@@ -20,5 +20,5 @@ func (c *Config) PassesMQTT(l *Listener, upstream string, served Served) bool {
 
 func hasMQTTPort(bind string) bool {
 	address, err := splitAddress(bind)
-	return err == nil && (address.port == mqtt.Port || address.port == mqtt.TLSPort)
+	return err == nil && mqtt.IsIANAPort(address.port)
 }

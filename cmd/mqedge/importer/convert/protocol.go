@@ -6,6 +6,7 @@ import (
 	"unicode"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
 // Stream has the evidence from which a listener's protocol is guessed, because an nginx or HAProxy file rarely says what a port carries.
@@ -153,9 +154,9 @@ func (s Stream) isMQTT(neutralEndpoints bool) bool {
 	listensOnMQTTPorts, hasBrokerName := allPortsAre(listenerPorts, isMQTTPort), slices.ContainsFunc(s.Names, isBrokerName)
 	switch {
 	case allPortsAre(endpointPorts, isMQTTPort) && allPortsAre(endpointPorts, isAmbiguousPort): // 1884 and 8884 are used for both.
-		return allPortsAre(listenerPorts, isIANAMQTTPort)
+		return allPortsAre(listenerPorts, mqtt.IsIANAPort)
 	case allPortsAre(endpointPorts, isMQTTPort):
-		return listensOnMQTTPorts || hasBrokerName || allPortsAre(endpointPorts, isIANAMQTTPort)
+		return listensOnMQTTPorts || hasBrokerName || allPortsAre(endpointPorts, mqtt.IsIANAPort)
 	}
 	return neutralEndpoints && listensOnMQTTPorts && hasBrokerName && !slices.ContainsFunc(endpointPorts, isAmbiguousPort)
 }
@@ -213,8 +214,6 @@ func isRabbitWebSocketPort(port int) bool { return port == 15675 || port == 1567
 
 // DashboardPort reports whether a port is that of EMQX's or RabbitMQ's dashboard, whose upstream often has a broker's name.
 func DashboardPort(port int) bool { return port == 18083 || port == 18084 || port == 15672 }
-
-func isIANAMQTTPort(port int) bool { return port == 1883 || port == 8883 }
 
 // These match EMQX's default ports, variants such as 11883 for several nodes on one host, and RabbitMQ's WebSocket ports.
 
