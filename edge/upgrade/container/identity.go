@@ -8,7 +8,7 @@ import (
 // Identity says which edge or agent a process is. In an upgrade, the new container finds the old one through a socket in the state file's
 // directory, on a shared volume. Unrelated edges and agents may use that directory too.
 type Identity struct {
-	StateFile string   // It is "" without a configuration file. The file need not exist.
+	StateFile string   // It is "" unless a key or the environment chooses its directory. The file need not exist.
 	Addresses []string // The listeners' bind addresses, or the gossip address of a process without listeners.
 	// FormerName is the name that StateFile has in commit 021041bf with the recommended gossip.state_file, or "". The operator may remove
 	// that key in the same step as upgrading the container, and add it again for a rollback.

@@ -18,7 +18,7 @@ const candidatePollInterval = 20 * time.Millisecond
 var ErrNobodyWaits = errors.New("no other container waits to take over")
 
 var (
-	errNoDirectory = errors.New("this process has no state directory")
+	errNoDirectory = errors.New("neither state_file nor STATE_DIRECTORY is set")
 	errClosed      = errors.New("mqedge is shutting down")
 )
 
