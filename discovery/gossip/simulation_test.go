@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -142,7 +143,7 @@ func (s *simulation) run(count, each int) {
 	if len(missed) > 1 {
 		s.t.Errorf("%d members did not learn of a leave within 10 s", len(missed))
 	}
-	time.Sleep(10 * time.Second)
+	synctest.Sleep(10 * time.Second)
 
 	stopped := s.nodes[2]
 	s.nodes = append(s.nodes[:2:2], s.nodes[3:]...)
@@ -156,7 +157,7 @@ func (s *simulation) run(count, each int) {
 		}
 		return n.catalog.hasStopped(stopped.name)
 	})
-	time.Sleep(10 * time.Second)
+	synctest.Sleep(10 * time.Second)
 
 	dead := s.nodes[2]
 	s.nodes = append(s.nodes[:2:2], s.nodes[3:]...)
