@@ -71,7 +71,7 @@ type liveRig struct {
 	addrs     []string
 	connected chan *net.TCPConn // by either node
 	client    net.Conn
-	header    http.Header // of the client's request for a WebSocket
+	header    http.Header // The header of the client's WebSocket request.
 	old       *node
 	results   chan served.MoveResult
 }

@@ -206,7 +206,7 @@ func TestARestartedEdgeRemembersAStop(t *testing.T) {
 	})
 }
 
-// memberlist lists the process before an upgrade as alive for some more seconds.
+// After an upgrade, memberlist lists the previous process as alive for some more seconds.
 func TestAStopRightAfterAnUpgradeWithdrawsNothing(t *testing.T) {
 	c, addr := idle(t, "edge").catalog, netip.MustParseAddrPort(stoppedAgentAddr)
 	endpoint := must.Value(at("emqx", firstNode)[0].resolve(addr.Addr()))(t)
