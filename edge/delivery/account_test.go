@@ -26,32 +26,68 @@ type guardedNode struct {
 	cluster *broker.Cluster
 	address string
 	refuses atomic.Bool
+
+	// A further login is one that arrives while the node has a client.
+	furtherCode atomic.Uint32 // The reason code for further logins, unless the node refuses all logins.
+	confirmed   atomic.Bool   // A further login has been accepted, and has disconnected.
+	clients     atomic.Int32
+	refusals    atomic.Int32
 }
 
-func (n *guardedNode) start(t *testing.T) {
-	n.Node = must.Value(n.cluster.Start(broker.Options{Addr: n.address, ProxyProtocol: true, Authenticate: n.authenticate}))(t)
-	t.Cleanup(n.Close)
-}
-
-func (n *guardedNode) authenticate(context.Context, packets.Packet, net.Addr) byte {
-	if n.refuses.Load() {
-		return packets.ErrBadUsernameOrPassword.Code
-	}
-	return 0
-}
-
-// restartAfterPasswordChange returns a check whose first node has restarted after all nodes began to refuse new logins.
-func restartAfterPasswordChange(t *testing.T, count int) (c *delivery.Check, nodes []*guardedNode) {
+func startGuardedNodes(t *testing.T, count int) (nodes []*guardedNode, endpoints []balancer.Endpoint) {
 	cluster := broker.NewCluster()
-	var endpoints []balancer.Endpoint
 	for range count {
 		n := &guardedNode{cluster: cluster, address: testport.Reserve(t)}
 		n.start(t)
 		nodes = append(nodes, n)
 		endpoints = append(endpoints, balancer.Endpoint{Addr: n.address})
 	}
+	return nodes, endpoints
+}
+
+func (n *guardedNode) start(t *testing.T) {
+	options := broker.Options{Addr: n.address, ProxyProtocol: true, Authenticate: n.authenticate, OnEvent: n.record}
+	n.Node = must.Value(n.cluster.Start(options))(t)
+	t.Cleanup(n.Close)
+}
+
+func (n *guardedNode) record(e broker.Event) {
+	switch e.Kind {
+	case broker.Connected:
+		n.clients.Add(1)
+	case broker.Disconnected:
+		if remaining := n.clients.Add(-1); remaining > 0 {
+			n.confirmed.Store(true)
+		}
+	case broker.Refused:
+		n.refusals.Add(1)
+	}
+}
+
+func (n *guardedNode) authenticate(context.Context, packets.Packet, net.Addr) byte {
+	if n.refuses.Load() {
+		return packets.ErrBadUsernameOrPassword.Code
+	}
+	if n.clients.Load() == 0 {
+		return 0
+	}
+	return byte(n.furtherCode.Load())
+}
+
+// awaitConfirmed waits until each node has accepted the check's second login.
+func awaitConfirmed(t *testing.T, nodes []*guardedNode) {
+	t.Helper()
+	for _, n := range nodes {
+		testwait.Until(t, "a second login", n.confirmed.Load)
+	}
+}
+
+// restartAfterPasswordChange returns a check whose first node has restarted after all nodes began to refuse new logins.
+func restartAfterPasswordChange(t *testing.T, count int) (c *delivery.Check, nodes []*guardedNode) {
+	nodes, endpoints := startGuardedNodes(t, count)
 	c = startCheck(t, endpoints)
 	await(t, c, nil)
+	awaitConfirmed(t, nodes)
 	for _, n := range nodes {
 		n.refuses.Store(true)
 	}

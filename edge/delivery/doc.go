@@ -12,7 +12,8 @@
 // [Policy] decides whether and when the connected clients of a node that is outside have to leave.
 //
 // If a node refuses the check's login or topic, that counts against the node only if the same account works at another node (account.go).
-// Otherwise the check's password or ACL is probably wrong.
+// Otherwise the check's password or ACL is probably wrong. A booting node may admit the check and then refuse everybody, so a second
+// login confirms each connection some seconds later (confirm.go).
 //
 // When the evidence is unclear, the check only reports the problem, because withholding the wrong nodes would overload the remaining nodes.
 package delivery

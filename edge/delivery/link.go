@@ -168,6 +168,8 @@ func (l *link) runConnection(ctx context.Context, address string, loginTime time
 	l.setClient(client, login.Topics)
 	defer l.setClient(nil, nil)
 	l.check.onConnected(l)
+	stopConfirming := l.startConfirming(ctx, address, client.Interrupt)
+	defer stopConfirming()
 	for {
 		topic, err := client.Receive()
 		if err != nil {
