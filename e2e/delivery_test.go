@@ -44,6 +44,7 @@ func TestLongANodeOutsideItsClusterGetsNoClientsAcrossAReloadAndAnUpgrade(t *tes
 			}
 			wantExcluded("at first")
 
+			testwait.Until(t, "a second login at each node", func() bool { return c.logins.Load() >= 6 })
 			logins := c.logins.Load()
 			e.reload(config + "log: {level: debug}\n")
 			wantExcluded("after a reload")
