@@ -177,6 +177,9 @@ func (t *hookTable) hookStateOf(n *node) (NodeHooks, string) {
 			return HooksPartial, "the node loaded its hooks before these hook servers had registered theirs: " + addresses(silent)
 		}
 	}
+	if n.doubted {
+		return n.hookState, "it may have stopped, or restarted without its hooks"
+	}
 	return n.hookState, n.problem
 }
 
@@ -220,7 +223,7 @@ func (t *hookTable) reportDrift() {
 		reg := &t.versions[v]
 		if texts[v] != reg.loggedDrift && texts[v] != "" {
 			t.log.add(slog.LevelWarn, "providers registered hooks that EMQX does not know of: disable and enable the exhook there",
-				"hooks", strings.TrimSuffix(texts[v], "; "), "caution", "a node admits every client while its exhook is disabled")
+				"hooks", strings.TrimSuffix(texts[v], "; "), "caution", "while its exhook is disabled, a node is withheld or admits every client")
 		}
 		reg.loggedDrift = texts[v]
 	}
@@ -268,7 +271,8 @@ func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 			o := Observation{
 				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.hookStateSeenAt, HooksKnown: known,
 				ChecksClients: authenticates || authorizes, OnlyAuthorizes: authorizes && !authenticates,
-				Missing: n.hookState == HooksMissing && !onlySuspected, Unloaded: n.problem == unloadedHooks, Stopped: n.stopped,
+				Confirmed: n.hookState == HooksLoaded,
+				Missing:   n.hookState == HooksMissing && !onlySuspected, Unloaded: n.problem == unloadedHooks, Stopped: n.stopped,
 				Load: Load{At: wallClock, List: hook.IDOf(n.sentHooks)}, CurrentList: hook.IDOf(n.broker.Known(specs)),
 			}
 			if state, _ := t.hookStateOf(n); state != HooksPartial {

@@ -208,6 +208,8 @@ type setup struct {
 	state    []byte
 	budget   *budget.Budget // needs pipes
 	runDelay time.Duration  // Clients are served for this long before Run begins. It needs a bubble.
+	sighted  func(exhook.Sighting)
+	hungUp   func(exhook.Caller)
 }
 
 func aRig(t testing.TB, s setup, providers ...*provider) *rig {
@@ -230,6 +232,7 @@ func aRigAt(t testing.TB, s setup, addrs ...string) *rig {
 		s.settings.Hooks = &exhook.Hooks{}
 	}
 	o := exhook.Options{Name: "hooks", Pool: r.pool, Logger: slog.New(slog.NewTextHandler(r.log, nil)), State: s.state, Budget: s.budget, Settings: s.settings}
+	o.Sighted, o.HungUp = s.sighted, s.hungUp
 	var all, upstream sync.WaitGroup
 	ticking, stopTicking := context.WithCancel(context.Background())
 	var accept func(net.Conn)

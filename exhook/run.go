@@ -82,11 +82,11 @@ func (u *Upstream) tick() {
 }
 
 // settled reports whether ticks may slow down: no call is in progress or undelivered, every provider has answered OnProviderLoaded, and no
-// EMQX node's connection is being watched after its OnProviderLoaded.
+// EMQX node's connection is being watched after its OnProviderLoaded, or is too new for [nodeRegistry.noticeHangup].
 func (u *Upstream) settled() bool {
 	return u.dispatcher.calls == 0 && u.notifications.length == 0 &&
 		!slices.ContainsFunc(u.status.Load().Providers, func(p ProviderStatus) bool { return !p.Loaded }) &&
-		!slices.ContainsFunc(u.nodes.all, func(n *node) bool { return n.watchedConn != nil })
+		!slices.ContainsFunc(u.nodes.all, func(n *node) bool { return n.watchedConn != nil || n.callConn != nil && !n.callConnLasts })
 }
 
 func (u *Upstream) stop() {

@@ -72,7 +72,7 @@ type NodeStatus struct {
 	Calls    uint64 `json:"calls"`
 
 	Hooks  NodeHooks `json:"hooks"`  // A state, such as "loaded".
-	Reason string    `json:"reason"` // Why the node's hooks are missing or partial.
+	Reason string    `json:"reason"` // Why the node's hooks are missing, partial or in doubt.
 }
 
 // DriftStatus is how the hooks that a node knows of differ from those that providers register.

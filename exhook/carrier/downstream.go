@@ -84,6 +84,7 @@ func (cc *clientConn) Ended(err error) {
 	}
 	delete(cc.carrier.clients, cc)
 	cc.carrier.notifyIfNoClients()
+	cc.carrier.ConnectionEnded()
 	cc.mu.Lock()
 	cc.ended = true
 	result := relay.Result{Reason: cc.reason, FromClient: cc.fromClient.Load(), ToClient: cc.toClient.Load()}

@@ -177,7 +177,7 @@ func (p *page) exhook(x *exhook.Status) {
 	drift := make(map[string]string)
 	for _, d := range x.Drift {
 		drift[d.Node] = sentence(
-			listed("does not call these hooks until its exhook is disabled and enabled again (it admits every client in between): ", d.Unknown),
+			listed("does not call these hooks until its exhook is disabled and enabled again (in between, it is withheld or admits every client): ", d.Unknown),
 			listed("calls hooks that no hook server has registered: ", d.Unserved))
 	}
 	for _, n := range x.Nodes {
@@ -209,6 +209,9 @@ func hooksOf(n exhook.NodeStatus) string {
 	case exhook.HooksPartial:
 		return "may not call all hooks: " + n.Reason
 	case exhook.HooksUnconfirmed:
+		if n.Reason != "" {
+			return "hooks unconfirmed: " + n.Reason
+		}
 		return "has not called a hook yet"
 	}
 	return ""

@@ -240,13 +240,14 @@ function hooksInSync(n) {
   if (n.hooks === "missing") return state("bad", "no hooks", "It may accept every client: " + n.reason);
   if (n.hooks === "partial") return state("warn", "some hooks missing", n.reason);
   if (n.drift) return state("warn", "no", n.drift);
+  if (n.hooks === "unconfirmed" && n.reason) return state("warn", "unconfirmed", n.reason);
   return n.hooks === "unconfirmed" ? state("info", "not called yet", "") : state("ok", "yes", "");
 }
 
 function drift(d) {
   if (!d) return "";
   const parts = [];
-  if (d.unknown?.length) parts.push(`EMQX does not call ${d.unknown.join(", ")} until you disable its ExHook server and enable it again (while it is disabled, EMQX admits every client)`);
+  if (d.unknown?.length) parts.push(`EMQX does not call ${d.unknown.join(", ")} until you disable its ExHook server and enable it again (while it is disabled, edges refuse new clients or EMQX admits them all)`);
   if (d.unserved?.length) parts.push("EMQX calls hooks that no hook server has registered: " + d.unserved.join(", "));
   return parts.join("; ");
 }
