@@ -49,7 +49,9 @@ func (p *Pool) Down() []string {
 func (m *member) takesClients() bool { return m.eligible() && !m.state.full(m.state.active.Load()) }
 
 // eligible is like takesClients, but ignores whether the endpoint is full.
-func (m *member) eligible() bool { return m.inService() && m.exclusionReason == "" && m.Impaired == "" }
+func (m *member) eligible() bool {
+	return m.inService() && m.exclusion.reason == "" && m.Impaired == ""
+}
 
 func (m *member) inService() bool {
 	return !m.manuallyDrained && !m.Terminating && !m.state.unhealthy()

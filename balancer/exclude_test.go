@@ -100,3 +100,31 @@ func TestAnExclusionAppliesToAnEndpointThatAppearsLater(t *testing.T) {
 		t.Errorf("served %v", got)
 	}
 }
+
+func TestAnExclusionInAdvanceIsHiddenUntilItsEndpointIsUp(t *testing.T) {
+	p := newPool(balancer.Options{MaxFails: 1}, endpoints(1, 1))
+	inAdvance := excluding(balancer.WhileOthersServe, "B")
+	inAdvance.HiddenWhileDown = true
+	p.Exclude("hooks", inAdvance)
+	if s := status(t, p, "B"); !s.Excluded || s.Reason != "no hooks" {
+		t.Errorf("status while up = %+v, want it excluded", s)
+	}
+	p.Exclude("hooks", balancer.Exclusion{})
+	failAt(t, p, "B", 1, errors.New("refused"))
+	p.Exclude("hooks", inAdvance)
+	if s := status(t, p, "B"); s.Up || s.Excluded || strings.Contains(s.Reason, "no hooks") {
+		t.Errorf("status while down = %+v, want only its failure", s)
+	}
+}
+
+func TestAPoolNamesTheRemedyOnlyWhileItsExclusionHolds(t *testing.T) {
+	for holds, want := range map[balancer.Firmness]string{balancer.Always: "A no hooks enable them", balancer.WhileOthersAreUp: "  "} {
+		p := newPool(balancer.Options{}, endpoints(1))
+		e := excluding(holds, "A")
+		e.Remedy = "enable them"
+		p.Exclude("hooks", e)
+		if addr, reason, remedy := p.Withheld(); addr+" "+reason+" "+remedy != want {
+			t.Errorf("Withheld() with firmness %d = %q, %q, %q; want %q", holds, addr, reason, remedy, want)
+		}
+	}
+}

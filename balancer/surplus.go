@@ -85,8 +85,8 @@ func (p *Pool) countedMembers(s *snapshot, requireAll bool) (counted []*member, 
 			continue
 		}
 		switch {
-		case m.exclusionReason != "":
-			return nil, m.describe("is withheld: " + m.exclusionReason)
+		case m.exclusion.reason != "":
+			return nil, m.describe("is withheld: " + m.exclusion.reason)
 		case m.Impaired != "":
 			return nil, m.describe("is only a last resort: " + m.Impaired)
 		case m.drainedOrLeaving(m.state.checkResult()): // A node can announce a drain through its health check.

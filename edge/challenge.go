@@ -38,7 +38,7 @@ func (c *control) Challenge(ctx context.Context, t intent.Target) (admin.Challen
 }
 
 // challengeEach challenges the selected endpoints at the same time. It omits empty results, which Send returns for upstreams outside
-// [planner.challengedUpstreams].
+// [planner.challengeConfig].
 func (c *control) challengeEach(
 	ctx context.Context, endpoints []maintenance.EndpointFitness, selected func(maintenance.EndpointFitness) bool,
 ) []admin.ChallengedEndpoint {

@@ -33,7 +33,7 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 		Reported: slices.Concat(s.componentProblems(), s.expiries(now), g.addressesInUse()),
 		Stopping: e.life.draining.Load(), Stalls: e.stalls.Load(), Panics: e.guard.History(), LostLogLines: e.journal.Lost(),
 		Logins: make(map[string]logins.Report), Ports: e.current.ports(), EMQXNodes: e.hookGate.Nodes(), HooksInUse: e.hookGate.Reported(),
-		WithoutHooks: e.hookGate.Withheld(), WrongPasswords: e.challenger.Withheld(),
+		WithoutHooks: e.hookGate.Withheld(), FailedChallenges: e.challenger.Failures(),
 	}
 	f.OtherCalls, f.StalledCalls = g.nonHookAndStalledCalls()
 	if r := f.FailedReload; r != nil {

@@ -143,7 +143,7 @@ func (s *setup) recordRefusal(r *refusal) string {
 
 func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 	if r.reason == reason.NoEndpoint {
-		return refused.Explanation{What: "upstream " + s.decision.Upstream().Name + " has no endpoint that accepts new clients", Remedy: refused.RemedyNoEndpoint}
+		return explainNoEndpoint(s.decision.Upstream())
 	}
 	if errors.Is(r.err, access.ErrUnknownPath) {
 		return refused.Explanation{What: r.err.Error(), Remedy: "check the client's path, or add a route that leads this path to a broker"}
@@ -188,4 +188,15 @@ func (s *setup) progress(r *refusal) refused.Progress {
 		return refused.AfterHandshake
 	}
 	return refused.SentNothing
+}
+
+// explainNoEndpoint names a remedy if the pool has one, as it does for a node without hooks.
+func explainNoEndpoint(to *Route) refused.Explanation {
+	what := "upstream " + to.Name + " has no endpoint that accepts new clients"
+	if pool, isPool := to.Upstream.(*balancer.Pool); isPool {
+		if addr, why, remedy := pool.Withheld(); addr != "" {
+			return refused.Explanation{What: what + " (" + addr + " is withheld: " + why + ")", Remedy: remedy}
+		}
+	}
+	return refused.Explanation{What: what, Remedy: refused.RemedyNoEndpoint}
 }

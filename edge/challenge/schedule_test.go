@@ -1,151 +1,68 @@
 package challenge_test
 
 import (
-	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/challenge"
 )
 
-func TestAHealthySiteGetsOneChallengeForEachEndpointThatIsNewOrHasReturned(t *testing.T) {
-	withSite(t, responses{refuses, refuses}, func(t *testing.T, s *site) {
-		s.wantSent("ab")
-		s.admit("a")
-		s.report(false)
-		s.configure(balancer.Always)
-		s.upgrade()
-		time.Sleep(24 * time.Hour)
-		s.wantSent("")
+func TestAHealthySiteGetsOneChallengeForEachChange(t *testing.T) {
+	withSite(t, []behaviour{healthy, healthy}, func(_ *testing.T, s *site) {
+		s.wantSent(map[string]int{"a": 1, "b": 1})
+		s.configure()
+		synctest.Sleep(90 * time.Minute)
+		s.wantSent(nil)
+		for _, change := range []func(addr string){s.load, s.hangUp} {
+			change("b")
+			synctest.Sleep(time.Minute)
+			s.wantSent(map[string]int{"b": 1})
+		}
+	}, withGossipDelay(200*time.Millisecond))
+}
 
-		s.restart("b", refuses)
-		s.wantSent("b")
-		s.set("c", refuses)
-		s.hasEndpoints("a", "b", "c")
-		s.wantSent("c")
-		s.pool.SetDrains(func(addr, _, _ string) (string, bool) { return "drained", addr == "a" })
-		time.Sleep(time.Second)
-		s.pool.SetDrains(nil)
-		time.Sleep(time.Hour)
-		s.wantSent("a")
+func TestAnEdgeThatKnowsOfNoHooksSendsNoChallenge(t *testing.T) {
+	withSite(t, []behaviour{healthy, open}, func(_ *testing.T, s *site) {
+		s.wantSent(nil)
+	}, func(s *site) { s.hooks = challenge.Hooks{} })
+}
+
+func TestAnEndpointThatStaysInServiceWithoutASightingGetsFewChallenges(t *testing.T) {
+	withSite(t, []behaviour{healthy, refuses, bansTheEdge}, func(t *testing.T, s *site) {
+		synctest.Sleep(10 * time.Minute)
+		// The beginning of the guard may cause one challenge more.
+		if sent := s.takeSent(); sent["a"] != 1 || sent["b"] > 5 || sent["c"] > 5 {
+			t.Errorf("challenges = %v, want 1 at a, and at most 5 at the others", sent)
+		}
 	})
 }
 
-func TestNothingIsChallengedWithoutAnAuthenticationHookOrWithoutVisibleLogins(t *testing.T) {
-	for name, change := range map[string]func(*site){
-		"no hook": func(s *site) { s.Observe(challenge.Hooks{}) },
-		"protocol tcp": func(s *site) {
-			s.Configure(map[string]challenge.Upstream{"emqx": {Pool: s.pool, Send: s.send, OnlyOnDemand: true}})
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withSite(t, responses{refuses, refuses}, func(t *testing.T, s *site) {
-				s.takeSent()
-				change(s)
-				s.restart("b", accepts)
-				time.Sleep(time.Hour)
-				s.wantSent("")
-				if got := s.Send(t.Context(), "emqx", "b"); got != accepts {
-					t.Errorf("result for a command = %q, want %q", got, accepts)
-				}
-			})
+func TestAWithheldEndpointIsChallengedUntilItRecoversUnannounced(t *testing.T) {
+	for node, limit := range map[behaviour]int{open: 120, refuses: 20, booting: 600} {
+		withSite(t, []behaviour{healthy, healthy}, func(t *testing.T, s *site) {
+			s.set(node, "b")
+			s.hangUp("b")
+			synctest.Sleep(2 * time.Minute)
+			s.takeSent()
+			synctest.Sleep(10 * time.Minute)
+			if sent := s.takeSent(); sent["a"] > 21 || sent["b"] > limit || sent["b"] < limit/2 {
+				t.Errorf("challenges in 10 minutes with the result %q = %v, want about %d at b, and few at a", node.result, sent, limit)
+			}
+			s.set(healthy, "b")
+			synctest.Sleep(31 * time.Second)
+			s.wantClientsAt("a b")
 		})
 	}
 }
 
-func TestAReportOfMissingHooksChallengesEveryEndpointOnce(t *testing.T) {
-	withSite(t, responses{refuses, refuses}, func(t *testing.T, s *site) {
-		s.takeSent()
-		s.report(true)
-		s.wantSent("ab")
-		time.Sleep(24 * time.Hour)
-		s.wantSent("")
-	})
-}
-
-func TestLoadsThatKeepFailingAreFollowedByChallengesWithABackoff(t *testing.T) {
-	withSite(t, responses{refuses, refuses}, func(t *testing.T, s *site) {
-		s.takeSent()
-		for range 25 { // The node fails closed, and has auto_reconnect = 2s.
-			s.report(true)
-			time.Sleep(2 * time.Second)
-		}
-		s.wantSent("aaaaabbbbb") // They come after 0, 2, 6, 14 and 30 s.
-	})
-}
-
-func TestTheRepetitionsForAWithheldEndpointBecomeRareUntilANodeLoadsItsHooks(t *testing.T) {
-	withOpenNode(t, func(t *testing.T, s *site) {
-		time.Sleep(time.Hour)
-		s.takeSent()
-		time.Sleep(time.Hour)
-		sent := s.takeSent()
-		if a, b := strings.Count(sent, "a"), strings.Count(sent, "b"); a != b || a < 11 || a > 12 {
-			t.Errorf("challenges in an hour = %d and %d, want one every five minutes for both endpoints", a, b)
-		}
-		s.report(false)
-		s.set("b", refuses) // EMQX installs the hooks only after it has loaded them.
-		time.Sleep(3 * time.Second)
-		s.wantWithheld()
-	})
-}
-
-func TestTheFirstNodeThatLoadsItsHooksBecomesAWitness(t *testing.T) {
-	withSite(t, responses{accepts, accepts}, func(t *testing.T, s *site) {
-		time.Sleep(time.Minute)
-		s.report(false)
-		s.set("a", refuses)
-		time.Sleep(3 * time.Second)
-		s.admit("a")
-		s.wantWithheld("b")
-	})
-}
-
-func TestOnlyAChallengeWithoutAnAnswerIsSentAgain(t *testing.T) {
-	withSite(t, responses{refuses, unanswered, unsuitable}, func(t *testing.T, s *site) {
-		s.wantSent("abc")
-		time.Sleep(20 * time.Second)
-		s.wantSent("bbb") // They come after 2, 6 and 14 s.
-		s.set("b", refuses)
-		time.Sleep(time.Hour)
-		s.wantSent("b")
-	})
-}
-
-func TestAnOldAcceptanceDoesNotHideANodeThatReturnsWithoutHooks(t *testing.T) {
-	withSite(t, responses{accepts, accepts}, func(t *testing.T, s *site) {
-		s.set("a", refuses) // The hook servers begin to check passwords, which no node reports.
-		s.restart("b", accepts)
-		s.admit("a")
-		s.wantWithheld("b")
-	})
-}
-
-func TestAWithheldEndpointThatIsShutDownCausesNoFurtherChallenges(t *testing.T) {
-	withOpenNode(t, func(t *testing.T, s *site) {
-		defer s.failHealthCheck("b")()
-		s.takeSent()
-		time.Sleep(time.Hour)
-		s.wantSent("")
-	})
-}
-
-func TestALateResultOfAReplacedEndpointIsIgnored(t *testing.T) {
-	withSite(t, responses{refuses, refuses}, func(t *testing.T, s *site) {
-		s.wantSent("ab")
-		s.slowDown("b", 6*time.Second)
-		s.restart("b", accepts)
-		s.wantSent("b")
-
-		// Another node takes the address, and refuses its own challenge, while the first node's acceptance is still on its way.
-		s.hasEndpoints("a")
-		s.set("b", refuses)
-		s.slowDown("b", 0)
-		s.hasEndpoints("a", "b")
-		s.wantSent("b")
-
-		time.Sleep(time.Minute)
-		s.wantSent("") // An acceptance that counted would have begun a round.
+func TestTheEndOfADrainCausesAChallenge(t *testing.T) {
+	withSite(t, []behaviour{healthy, healthy}, func(_ *testing.T, s *site) {
+		s.pool.SetDrains(func(addr, _, _ string) (string, bool) { return "drained", addr == "b" })
+		synctest.Sleep(time.Second)
+		s.set(open, "b")
+		s.pool.SetDrains(nil)
+		synctest.Sleep(time.Second)
+		s.wantClientsAt("a")
 	})
 }

@@ -3,6 +3,7 @@ package challenge_test
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -13,222 +14,218 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/challenge"
+	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-const (
-	accepts    = probe.ChallengeAccepted
-	refuses    = probe.ChallengeRefused
-	unanswered = probe.ChallengeUnanswered
-	unsuitable = probe.ChallengeUnsuitable
-)
-
-// site is an edge with the upstream emqx, whose endpoints are called a, b, c and so on. The edge knows of an authentication hook.
-type site struct {
-	*challenge.Challenger
-	t    *testing.T
-	name string // Of the upstream.
-	pool *balancer.Pool
-	stop func()
-
-	mu        sync.Mutex
-	responses map[string]probe.ChallengeResult
-	delays    map[string]time.Duration
-	sent      map[string]int // The challenges since the latest call of wantSent.
+// behaviour is what a node does with a challenge.
+type behaviour struct {
+	result probe.ChallengeResult
+	hook   string // The hook that it calls at a relay which the edge hears of, or "".
 }
 
-// withSite runs a test once the first challenges are over. The endpoints respond to them as given.
-func withSite(t *testing.T, responses []probe.ChallengeResult, test func(t *testing.T, s *site)) {
+var (
+	healthy     = behaviour{probe.ChallengeRefused, "client.authenticate"}
+	authorizes  = behaviour{probe.ChallengeAccepted, "client.authorize"}
+	open        = behaviour{result: probe.ChallengeAccepted}
+	refuses     = behaviour{result: probe.ChallengeRefused} // It fails closed or has its own passwords, or gossip is lost.
+	booting     = behaviour{result: probe.ChallengeUnanswered}
+	hangs       = behaviour{}
+	bansTheEdge = behaviour{result: probe.ChallengeUnsuitable}
+)
+
+// site is an edge with one upstream. Its endpoints are called a, b, c and so on, and belong to the nodes emqx@a, emqx@b and so on.
+type site struct {
+	*challenge.Challenger
+	t       *testing.T
+	records challenge.Records
+	hooks   challenge.Hooks
+	name    string // Of the upstream.
+	holds   balancer.Firmness
+	backup  string // The endpoint that is a backup, or "".
+	pool    *balancer.Pool
+	stop    func()
+
+	mu          sync.Mutex
+	nodes       map[string]behaviour
+	gossipDelay time.Duration
+	sent        map[string]int // The challenges since the latest call of wantSent.
+}
+
+// withSite runs a test once the first challenges of these nodes are over.
+func withSite(t *testing.T, nodes []behaviour, test func(t *testing.T, s *site), changes ...func(*site)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{t: t, name: "emqx", responses: make(map[string]probe.ChallengeResult), delays: make(map[string]time.Duration), sent: make(map[string]int)}
-		for i, response := range responses {
-			s.responses[string(rune('a'+i))] = response
+		s := &site{
+			t: t, records: challenge.Records{Store: records.New("edge")}, hooks: challenge.Hooks{Authenticate: true},
+			name: "emqx", holds: balancer.Always, nodes: make(map[string]behaviour), sent: make(map[string]int),
 		}
-		s.start(nil)
+		for i, node := range nodes {
+			s.nodes[string(rune('a'+i))] = node
+		}
+		for _, change := range changes {
+			change(s)
+		}
+		s.start()
 		defer func() { s.stop() }()
+		synctest.Sleep(time.Minute)
 		test(t, s)
 	})
 }
 
-// newPool replaces the pool with one that has all endpoints.
-func (s *site) newPool() {
-	s.pool = balancer.New(s.name, balancer.Options{})
-	var endpoints []balancer.Endpoint
-	for addr := range s.responses {
-		endpoints = append(endpoints, balancer.Endpoint{Addr: addr})
+// start begins a process, which has its own pool. It returns before the process has sent a challenge.
+func (s *site) start(inherited ...challenge.FormerState) {
+	s.Challenger = challenge.New(challenge.Options{Records: s.records, Sender: "mqedge-probe-edge", Log: slog.New(slog.DiscardHandler)})
+	for _, state := range inherited {
+		s.Restore(state)
 	}
-	s.pool.Update(endpoints)
-}
-
-// start begins a process, which has its own pool.
-func (s *site) start(before challenge.State) {
+	s.Observe(s.hooks)
 	s.newPool()
-	s.Challenger = challenge.New(slog.New(slog.DiscardHandler))
-	s.Restore(before)
-	s.Observe(challenge.Hooks{Authenticate: true})
-	s.configure(balancer.WhileOthersAreUp)
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { s.Run(ctx) })
+	running.Go(func() {
+		<-time.After(300 * time.Millisecond) // It leaves time for the first round.
+		s.Run(ctx)
+	})
 	s.stop = func() {
 		cancel()
 		running.Wait()
 	}
-	synctest.Wait()
 }
 
-func (s *site) upgrade() {
+// newPool gives the challenger a new pool with all endpoints.
+func (s *site) newPool() {
+	challenger := s.Challenger
+	s.pool = balancer.New(s.name, balancer.Options{Policy: balancer.RoundRobin, MaxFails: 1, OnChange: func(balancer.Change) { challenger.Wake() }})
+	s.hasEndpoints(slices.Sorted(maps.Keys(s.nodes))...)
+	s.configure()
+}
+
+func (s *site) configure() {
+	s.Configure(challenge.Config{Upstreams: map[string]challenge.Upstream{s.name: {Pool: s.pool, Send: s.send, Holds: s.holds}}})
+}
+
+// restartEdge keeps only the records.
+func (s *site) restartEdge() {
 	s.stop()
-	s.start(s.Save())
-}
-
-func (s *site) configure(holds balancer.Firmness) {
-	s.Configure(map[string]challenge.Upstream{s.name: {Pool: s.pool, Send: s.send, Holds: holds}})
-}
-
-// rename reloads a file in which the upstream has another name.
-func (s *site) rename() {
-	s.name += "-renamed"
-	s.newPool()
-	s.configure(balancer.WhileOthersAreUp)
-}
-
-// nameNodes gives the endpoints a and b the key node, and lets the challenger notice that.
-func (s *site) nameNodes() {
-	s.pool.Update([]balancer.Endpoint{{Addr: "a", Node: "node1"}, {Addr: "b", Node: "node2"}})
-	time.Sleep(time.Second)
-}
-
-func (s *site) send(ctx context.Context, addr string) probe.ChallengeResult {
+	saved := s.records.Store.Snapshot(time.Now(), false)
 	s.mu.Lock()
-	s.sent[addr]++
-	response, delay := s.responses[addr], s.delays[addr]
+	s.records = challenge.Records{Store: records.New("edge")}
 	s.mu.Unlock()
-	select {
-	case <-ctx.Done():
-		return unanswered
-	case <-time.After(delay):
-		return response
-	}
+	must.Succeed(s.t, s.records.Store.Restore(saved, time.Now()))
+	s.start()
 }
 
-// set changes how an endpoint responds from now on.
-func (s *site) set(addr string, response probe.ChallengeResult) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.responses[addr] = response
-}
-
-// slowDown delays the responses of an endpoint.
-func (s *site) slowDown(addr string, delay time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.delays[addr] = delay
-}
-
-// hasEndpoints replaces the endpoints of the pool, and lets the challenger notice that.
 func (s *site) hasEndpoints(addrs ...string) {
 	var endpoints []balancer.Endpoint
 	for _, addr := range addrs {
-		endpoints = append(endpoints, balancer.Endpoint{Addr: addr})
+		endpoints = append(endpoints, balancer.Endpoint{Addr: addr, Backup: addr == s.backup})
 	}
 	s.pool.Update(endpoints)
-	time.Sleep(time.Second)
 }
 
-// restart removes an endpoint and adds it again before the challenger looks, with a new response.
-func (s *site) restart(addr string, response probe.ChallengeResult) {
-	time.Sleep(time.Millisecond)
-	s.set(addr, response)
-	var all, others []balancer.Endpoint
-	for _, m := range s.pool.Members() {
-		all = append(all, balancer.Endpoint{Addr: m.Addr})
-		if m.Addr != addr {
-			others = append(others, balancer.Endpoint{Addr: m.Addr})
-		}
+// send plays the node and its relay.
+func (s *site) send(ctx context.Context, addr string, login probe.ChallengeLogin) probe.ChallengeResult {
+	result := s.receive(addr, login)
+	if result == "" {
+		<-ctx.Done()
+		return probe.ChallengeUnanswered
 	}
-	s.pool.Update(others)
-	s.pool.Update(all)
-	time.Sleep(time.Second)
+	return result
 }
 
-// downEndpoint is a health check that only the endpoint with this address fails.
-type downEndpoint string
-
-func (d downEndpoint) Probe(_ context.Context, addr string) error {
-	if addr == string(d) {
-		return syscall.ECONNREFUSED
+func (s *site) receive(addr string, login probe.ChallengeLogin) probe.ChallengeResult {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sent[addr]++
+	node, relay := s.nodes[addr], s.records
+	callsHook := node == healthy || node == authorizes && login.Subscribes
+	sender, _, _ := strings.Cut(login.ClientID, exhook.ChallengeID("", ""))
+	if callsHook && relay.KnowsSender(sender, time.Now()) {
+		sighting := challenge.Sighting{Node: nodeAt(addr), Authenticates: node == healthy}
+		time.AfterFunc(s.gossipDelay, func() { must.Succeed(s.t, relay.AddSighting(login.ClientID, sighting, time.Now())) })
 	}
-	return nil
+	return node.result
 }
 
-// failHealthCheck returns when the pool knows an endpoint to be down. The result ends the health check.
-func (s *site) failHealthCheck(addr string) (stop func()) {
-	ctx, cancel := context.WithCancel(s.t.Context())
-	var running sync.WaitGroup
-	running.Go(func() {
-		s.pool.Check(ctx, balancer.CheckOptions{Prober: downEndpoint(addr), Interval: time.Second, Rise: 1, Fall: 1})
-	})
-	time.Sleep(time.Minute)
-	return func() {
-		cancel()
-		running.Wait()
+func nodeAt(addr string) challenge.Node { return challenge.Node{Name: "emqx@" + addr} }
+
+// set changes what the nodes at some addresses do from now on, without any news for the edge.
+func (s *site) set(node behaviour, addrs ...string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, addr := range addrs {
+		s.nodes[addr] = node
 	}
 }
 
-// admit lets a device log in at an endpoint, and the challenger notice that.
-func (s *site) admit(addr string) { s.admitAfter(addr, 0) }
-
-// admitAfter is admit for a login that began some time ago.
-func (s *site) admitAfter(addr string, took time.Duration) {
-	time.Sleep(time.Millisecond)
-	members := s.pool.Members()
-	id := members[slices.IndexFunc(members, func(m balancer.Member) bool { return m.Addr == addr })].ID
-	lease := must.Value(s.pool.Take(id))(s.t)
-	lease.LoginAccepted(took)
-	lease.Done(balancer.Served)
-	time.Sleep(time.Second)
-}
-
-// report passes on what one node says about its hooks.
-func (s *site) report(missing bool) {
-	time.Sleep(time.Millisecond)
-	s.Observe(challenge.Hooks{Authenticate: true, Reports: map[string]challenge.Report{"node": {Missing: missing, At: time.Now()}}})
+// hangUp reports the end of a node's hook connection.
+func (s *site) hangUp(addr string) {
+	must.Succeed(s.t, s.records.Doubt(nodeAt(addr), time.Now()))
 	synctest.Wait()
 }
 
-func (s *site) wantWithheld(want ...string) {
+// load reports that a node has loaded its hooks.
+func (s *site) load(addr string) {
+	s.set(healthy, addr)
+	s.hooks.Reports = map[challenge.Node]challenge.Report{nodeAt(addr): {LoadedAt: time.Now()}}
+	s.Observe(s.hooks)
+	synctest.Wait()
+}
+
+// goDown lets a client's connection to an endpoint fail.
+func (s *site) goDown(addr string) {
+	for {
+		lease := must.Value(s.pool.Pick(balancer.PickInfo{}))(s.t)
+		if lease.Addr() == addr {
+			lease.DoneError(balancer.ConnectFailed, syscall.ECONNREFUSED)
+			synctest.Wait()
+			return
+		}
+		lease.Done(balancer.Broken)
+	}
+}
+
+// wantClientsAt checks which endpoints get new clients, such as "a c".
+func (s *site) wantClientsAt(want string) {
 	s.t.Helper()
-	synctest.Wait()
-	var got []string
-	for _, e := range s.pool.Status().Endpoints {
-		if e.Excluded {
-			got = append(got, e.Address)
+	used := make(map[string]bool)
+	for range 12 {
+		if lease, err := s.pool.Pick(balancer.PickInfo{}); err == nil {
+			used[lease.Addr()] = true
+			lease.Done(balancer.Broken)
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
-		s.t.Errorf("withheld endpoints = %v, want %v", got, want)
+	if got := strings.Join(slices.Sorted(maps.Keys(used)), " "); got != want {
+		s.t.Errorf("endpoints that get clients = %q, want %q", got, want)
 	}
 }
 
-// takeSent returns a letter for each challenge since the previous call, in alphabetical order.
-func (s *site) takeSent() string {
+func (s *site) wantFailures(want string) {
+	s.t.Helper()
+	var addrs []string
+	for key := range s.Failures() {
+		addrs = append(addrs, key[1])
+	}
+	if got := strings.Join(slices.Sorted(slices.Values(addrs)), " "); got != want {
+		s.t.Errorf("endpoints with a failure = %q, want %q", got, want)
+	}
+}
+
+// takeSent returns the number of challenges of each endpoint since the previous call.
+func (s *site) takeSent() map[string]int {
 	synctest.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var letters []string
-	for addr, count := range s.sent {
-		letters = append(letters, strings.Repeat(addr, count))
-	}
-	clear(s.sent)
-	slices.Sort(letters)
-	return strings.Join(letters, "")
+	sent := s.sent
+	s.sent = make(map[string]int)
+	return sent
 }
 
-func (s *site) wantSent(want string) {
+func (s *site) wantSent(want map[string]int) {
 	s.t.Helper()
-	if got := s.takeSent(); got != want {
-		s.t.Errorf("challenged endpoints = %q, want %q", got, want)
+	if got := s.takeSent(); !maps.Equal(got, want) {
+		s.t.Errorf("challenges = %v, want %v", got, want)
 	}
 }

@@ -50,6 +50,7 @@ func TestAMemberLearnsThatANodeHasUnloadedElsewhereAndStopped(t *testing.T) {
 func TestALocalReportKeepsItsProbeResultWhenItIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := start(t, records.New("test"))
+		m.challengeShows(endpoint, "")
 		m.configure(hookgate.Avoid, false) // Without gossip, the report is local and has no Host.
 		m.stopped.Store(true)
 		m.sees(from("10.0.0.2", unloaded(loopbackNode)))

@@ -6,69 +6,48 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// This file works out which hosts endpoints and nodes are on, so that a node can be matched to an endpoint not labelled with its name.
-// A host is a name, an IP address, or one of these two markers.
-//
-// A loopback name such as emqx@127.0.0.1 means a different node on each host. The Host of its [report] tells them apart. If set, it is the
-// source of the node's hook calls, or, for a local source, the gossip address of the mqedge process that gets them.
-const (
-	thisHost      = "this host"      // Any address of this machine.
-	usualLoopback = "this localhost" // Only the usual loopback addresses, such as 127.0.0.1.
-)
+// This file tells which endpoints are on a node's host. That alone matches no endpoint. It only qualifies a name that is not unique, such
+// as emqx or emqx@127.0.0.1, and says where to probe an unmatched node.
 
-// endpoints returns the endpoints of all upstreams. It also requests background DNS lookups for the hosts of endpoints and nodes.
-func (g *Gate) endpoints() (all []*endpoint) {
-	var names []string
-	var announcers map[string][]netip.Addr
-	for s := range g.reports {
-		names = append(names, s.hostInName())
-		// s.Host may be a gossip address, which can be matched to the endpoints that are announced from there.
-		if s.Host.IsValid() && announcers == nil && g.config.Announcers != nil {
-			announcers = g.config.Announcers()
-		}
+// onHostOf returns those endpoints that are on the host in a node's name or, failing that, on the host that its hook calls come from.
+func (g *Gate) onHostOf(r report, endpoints []*endpoint) []*endpoint {
+	if len(endpoints) == 0 {
+		return nil
 	}
-	for name, u := range g.config.Upstreams {
-		for _, status := range u.Pool.Status().Endpoints {
-			host := hostOf(status.Address)
-			hosts := g.aliases(host)
-			for _, member := range announcers[status.Address] { // A host may gossip at another address than that of its endpoints.
-				hosts = append(hosts, member.String())
-			}
-			if slices.ContainsFunc(hosts, g.isThisHost) {
-				hosts = append(hosts, thisHost)
-			}
-			if isUsualLoopback(host) {
-				hosts = append(hosts, usualLoopback)
-			}
-			names = append(names, host)
-			all = append(all, &endpoint{EndpointStatus: status, upstream: name, hosts: hosts})
-		}
+	at := func(isHost func(string) bool) []*endpoint {
+		return slicesx.Filter(endpoints, func(e *endpoint) bool { return isHost(hostOf(e.Address)) })
 	}
-	g.setNamesToResolve(names)
-	return all
-}
-
-// hostsOfNode returns where a node may run, judging by the host in its name and the address that its hook calls come from. Each entry lists
-// the aliases of one host, with the best evidence first. The first entry that has an endpoint decides.
-func (g *Gate) hostsOfNode(r report) [][]string {
-	hostInName := g.aliases(r.hostInName())
 	caller := cmp.Or(r.Host, r.Source)
 	callsFromHere := !caller.IsValid() || g.isThisHost(caller.String()) // An unknown caller counts as local.
-	_, err := netip.ParseAddr(r.hostInName())
-	switch nameHasAddress := err == nil; {
-	case isLoopbackName(r.Node) && !callsFromHere: // For example, emqx@127.0.0.1 calls from 10.0.0.2.
-		return [][]string{{caller.String()}}
-	case slices.ContainsFunc(hostInName, isUsualLoopback) && callsFromHere: // For example, emqx@127.0.0.1 is listed as 10.0.0.1:1883.
-		return [][]string{{usualLoopback}, {thisHost}}
-	case slices.ContainsFunc(hostInName, g.isThisHost) && callsFromHere: // For example, emqx@10.0.0.1 is listed as 127.0.0.1:1883.
-		// The name gives a specific address, so an endpoint at another one of this machine, such as 172.17.0.1, does not match.
-		return [][]string{hostInName, {usualLoopback}}
-	case nameHasAddress, isUsualLoopback(caller.String()): // A call from localhost is no evidence: it may be any local process, or a tunnel.
-		return [][]string{hostInName}
+	if isLoopbackName(r.Node) && !callsFromHere {
+		return g.announcedBy(caller, endpoints)
 	}
-	return [][]string{hostInName, {caller.String()}} // The name of a container or a pod often cannot be resolved here.
+	named := at(func(host string) bool { return host == r.hostInName() })
+	_, err := netip.ParseAddr(r.hostInName())
+	nameHasRemoteAddress := err == nil && !g.isThisHost(r.hostInName())
+	switch {
+	case len(named) > 0, nameHasRemoteAddress:
+		return named
+	case callsFromHere:
+		return at(g.isThisHost)
+	}
+	return g.announcedBy(caller, endpoints) // The name of a container or a pod often means nothing here.
+}
+
+// announcedBy returns the endpoints that are at an address, or that a member at this address announces. A host may gossip at another
+// address than that of its endpoints.
+func (g *Gate) announcedBy(host netip.Addr, endpoints []*endpoint) []*endpoint {
+	var announcers map[string][]netip.Addr
+	if g.config.Announcers != nil {
+		announcers = g.config.Announcers()
+	}
+	return slicesx.Filter(endpoints, func(e *endpoint) bool {
+		return hostOf(e.Address) == host.String() || slices.Contains(announcers[e.Address], host)
+	})
 }
 
 // matchesOnlyOnItsHost reports whether r.Host reliably locates a node with a loopback name. For a remote node that calls this process, NAT
@@ -77,9 +56,6 @@ func (g *Gate) matchesOnlyOnItsHost(r report) bool {
 	callsOnlyOtherProcesses := g.isLoopbackNodeOfOtherMember(r)
 	return callsOnlyOtherProcesses || r.Host.IsValid() && g.isThisHost(r.Host.String())
 }
-
-// aliases returns a host with its addresses.
-func (g *Gate) aliases(host string) []string { return append([]string{host}, g.resolved[host]...) }
 
 func (g *Gate) isThisHost(host string) bool {
 	ip, _ := netip.ParseAddr(host)
@@ -103,9 +79,4 @@ func canonicalHost(host string) string {
 func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.IsLoopback()
-}
-
-// isUsualLoopback includes 127.0.1.1, which Debian gives to the host's name.
-func isUsualLoopback(host string) bool {
-	return host == "localhost" || host == "127.0.0.1" || host == "127.0.1.1" || host == "::1"
 }

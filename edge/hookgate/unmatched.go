@@ -3,6 +3,9 @@ package hookgate
 import (
 	"cmp"
 	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // Unmatched is an EMQX node that lacks its hooks, but cannot be withheld from clients because the gate cannot tell which endpoint it is.
@@ -12,47 +15,100 @@ type Unmatched struct {
 	Remedy string `json:"-"` // "" stands for the usual remedy, which is to set the endpoint's node.
 }
 
-// findUnmatched returns the running nodes without auth hooks that match no endpoint, by upstream. A candidate is a report about a node's
-// hooks, with the endpoints that may be that node's.
-func (g *Gate) findUnmatched(candidates []candidate, endpoints []*endpoint) map[string][]Unmatched {
+// findUnmatched returns, by upstream, the running nodes without auth hooks that may be behind an endpoint which no node is matched to.
+func (g *Gate) findUnmatched(endpoints []*endpoint, now time.Time) map[string][]Unmatched {
 	claimed := make(map[endpointRef]bool)
 	for _, refs := range g.matched {
 		for _, ref := range refs {
 			claimed[ref] = true
 		}
 	}
-	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.recordKey(), b.recordKey()) })
-	unmatched := make(map[string][]Unmatched)
-	for _, c := range candidates {
-		if !c.lacksAuthHooks() || c.Stopped {
-			continue
-		}
-		for name, u := range g.config.Upstreams {
-			isUnclaimed := func(e *endpoint) bool { return e.upstream == name && !claimed[e.ref()] }
-			isInUpstream := func(ref endpointRef) bool { return ref.Upstream == name }
-			// The status identifies a problem by the node's name, so a name is listed once even if several hosts have it.
-			isListed := slices.ContainsFunc(unmatched[name], func(other Unmatched) bool { return other.Node == c.Node })
-			found := Unmatched{Node: c.Node}
-			usesNodesWithoutHooks := u.Policy == Use
-			if usesNodesWithoutHooks || isListed || slices.ContainsFunc(g.matched[c.subject], isInUpstream) {
-				continue
-			}
-			matchWasAmbiguous := slices.ContainsFunc(slices.Concat(c.named, c.onHost), isUnclaimed)
-			switch {
-			case matchWasAmbiguous:
-				found.Reason = "its host has several endpoints, or one that may belong to another node"
-			case len(g.lastEndpoints(c.subject)) > 0: // The node's endpoints are in another upstream, or have been removed.
-				continue
-			case !slices.ContainsFunc(endpoints, isUnclaimed): // All endpoints belong to other nodes, as when each host has its own edge and node.
-				continue
-			case g.matchesOnlyOnItsHost(c.report): // A name such as emqx@127.0.0.1.
-				found.Reason = "its name is valid only on " + c.Host.String() + ", and no endpoint is on that host or announced from there"
-				found.Remedy = "add its endpoint to gossip.announce of the agent or sidecar on that host, and set its node to " + c.Node
-			default:
-				found.Reason = "no endpoint has its name, or is on its host"
-			}
-			unmatched[name] = append(unmatched[name], found)
+	isUnclaimed := func(e *endpoint) bool { return !claimed[e.ref()] && !e.isObserved() }
+	unclaimed := indexBy(slicesx.Filter(endpoints, isUnclaimed), func(e *endpoint) []string { return []string{e.upstream} })
+	if len(unclaimed) == 0 {
+		return nil
+	}
+	for s, refs := range g.matched {
+		if len(refs) == 0 {
+			g.guessEndpoints(g.reports[s], endpoints, isUnclaimed, now)
 		}
 	}
+	g.yieldGuesses()
+	unmatched := make(map[string][]Unmatched)
+	for _, r := range g.reports {
+		if !r.lacksAuthHooks() || r.Stopped || r.mayBeStopping(now) {
+			continue
+		}
+		for name, candidates := range unclaimed {
+			if g.config.Upstreams[name].Policy != Use && g.mayBeAmong(r, name, candidates) {
+				unmatched[name] = append(unmatched[name], g.describeUnmatched(r))
+			}
+		}
+	}
+	for name, nodes := range unmatched { // The status identifies a problem by the node's name, although several hosts may have that name.
+		slices.SortFunc(nodes, func(a, b Unmatched) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Reason, b.Reason)) })
+		unmatched[name] = slices.CompactFunc(nodes, func(a, b Unmatched) bool { return a.Node == b.Node })
+	}
 	return unmatched
+}
+
+// guessEndpoints notes the endpoints that are probably an unmatched node's, because each is its upstream's only endpoint on the node's
+// host. They are only probed, never withheld. Without the probe, a node that has stopped would be reported as running without hooks.
+func (g *Gate) guessEndpoints(r report, endpoints []*endpoint, isUnclaimed func(*endpoint) bool, now time.Time) {
+	var likely []*endpoint
+	for _, onHost := range indexBy(g.onHostOf(r, endpoints), func(e *endpoint) []string { return []string{e.upstream} }) {
+		if len(onHost) == 1 && isUnclaimed(onHost[0]) {
+			likely = append(likely, onHost[0])
+		}
+	}
+	refs := refsWithSiblings(likely, nil)
+	last := g.lastMatchOf(r.subject, now)
+	isLikely := func(former endpointRef) bool { return slices.Contains(refs, former) }
+	hasMovedAway := len(last.Places) > 0 && !slices.ContainsFunc(last.Places, isLikely)
+	if len(refs) == 0 || hasMovedAway && r.Missing {
+		return
+	}
+	g.likelyEndpoints[r.subject] = refs
+	delete(g.formerEndpoints, r.subject)
+	if !slices.Equal(refs, last.Places) || last.until.Before(r.until) {
+		g.writeLastMatch(r, refs, now)
+	}
+}
+
+// yieldGuesses turns the likely endpoints of a node without hooks into former ones if they are also those of a node with hooks. That node
+// may have replaced it under another name, so a response there proves nothing.
+func (g *Gate) yieldGuesses() {
+	withHooks := make(map[endpointRef]nodeID)
+	for s, refs := range g.likelyEndpoints {
+		if s.isAboutAuthHooks() && !g.reports[s].Missing {
+			withHooks[refs[0]] = s.id()
+		}
+	}
+	for s, refs := range g.likelyEndpoints {
+		if other, found := withHooks[refs[0]]; found && other != s.id() && g.reports[s].Missing {
+			g.formerEndpoints[s] = refs
+			delete(g.likelyEndpoints, s)
+		}
+	}
+}
+
+// mayBeAmong reports whether a node may be behind one of an upstream's unclaimed endpoints. If the node has or had endpoints elsewhere,
+// only the endpoints on its host are possible.
+func (g *Gate) mayBeAmong(r report, upstream string, unclaimed []*endpoint) bool {
+	if slices.ContainsFunc(g.matched[r.subject], func(ref endpointRef) bool { return ref.Upstream == upstream }) {
+		return false
+	}
+	known := g.lastEndpoints(r.subject)
+	usedToBeOwn := func(e *endpoint) bool { return slices.Contains(known, e.ref()) }
+	return len(known) == 0 || slices.ContainsFunc(unclaimed, usedToBeOwn) || len(g.onHostOf(r, unclaimed)) > 0
+}
+
+func (g *Gate) describeUnmatched(r report) Unmatched {
+	if g.isLoopbackNodeOfOtherMember(r) && len(g.likelyEndpoints[r.subject]) == 0 {
+		return Unmatched{
+			Node: r.Node, Reason: "its name is valid only on " + r.Host.String() + ", and no endpoint there has that name",
+			Remedy: "set its endpoint's node to " + r.Node + "; if that endpoint has another address, add it to gossip.announce on that host",
+		}
+	}
+	return Unmatched{Node: r.Node, Reason: "no endpoint has its name, and no test login has reached its hooks"}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/panics"
@@ -21,20 +22,19 @@ type Facts struct {
 	// Reported are the problems that components know by themselves, such as a file that cannot be written.
 	Reported []problem.Problem
 
-	Stopping     bool
-	Shortage     string                         // Why the process accepts no connections for lack of memory or files, or "".
-	Logins       map[string]logins.Report       // By listener.
-	EMQXNodes    map[[2]string][]string         // The EMQX node names in hook calls, by upstream and address of the nodes' endpoints.
-	WithoutHooks map[string][]hookgate.Withheld // By upstream, including what gossip reports.
-	// WrongPasswords says why each endpoint that has accepted a wrong password is withheld, by upstream and address.
-	WrongPasswords map[[2]string]string
-	HooksInUse     map[string]bool              // By upstream, including what gossip reports.
-	OtherCalls     map[string]exhook.OtherCalls // By upstream.
-	StalledCalls   map[string]bool              // By upstream; see [exhook.Status].Stalled.
-	Ports          map[string]*ports.Set        // By upstream.
-	Stalls         uint64                       // How often the event loops have stalled, in total.
-	Panics         panics.History
-	LostLogLines   uint64 // How many lines the program's log has lost, in total.
+	Stopping         bool
+	Shortage         string                          // Why the process accepts no connections for lack of memory or files, or "".
+	Logins           map[string]logins.Report        // By listener.
+	EMQXNodes        map[[2]string][]string          // The EMQX node names in hook calls, by upstream and address of the nodes' endpoints.
+	WithoutHooks     map[string][]hookgate.Withheld  // By upstream, including what gossip reports.
+	FailedChallenges map[[2]string]challenge.Failure // By upstream and address.
+	HooksInUse       map[string]bool                 // By upstream, including what gossip reports.
+	OtherCalls       map[string]exhook.OtherCalls    // By upstream.
+	StalledCalls     map[string]bool                 // By upstream; see [exhook.Status].Stalled.
+	Ports            map[string]*ports.Set           // By upstream.
+	Stalls           uint64                          // How often the event loops have stalled, in total.
+	Panics           panics.History
+	LostLogLines     uint64 // How many lines the program's log has lost, in total.
 }
 
 // finder collects the problems of one moment.

@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
@@ -98,7 +99,7 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"a node without hooks":                {func(p parts) { p.hooks.Nodes = []exhook.NodeStatus{{Hooks: exhook.HooksMissing}} }, "hooks_missing", false},
 		"a hook that is not called":           {func(p parts) { p.hooks.Drift = []exhook.DriftStatus{{Unknown: []string{"a"}}} }, "hooks_differ", false},
 		"a listed hook without a server":      {func(p parts) { p.hooks.Unserved = []hook.Hook{hook.ClientAuthorize} }, "hooks_unserved", false},
-		"an unmatched node":                   {func(p parts) { p.Upstreams[0].UnmatchedNodes = []hookgate.Unmatched{{}} }, "node_unmatched", false},
+		"an unmatched node":                   {func(p parts) { p.Upstreams[0].UnmatchedNodes = []hookgate.Unmatched{{}} }, "hooks_missing node_unmatched", false},
 		"one failed call":                     {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Errors = 100, 1 }, "", false},
 		"some failed calls":                   {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Fallbacks = 100, 5 }, "hook_calls_lost", true},
 		"lost notifications":                  {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].EarlyDropped = 100, 5 }, "hook_calls_lost", true},
@@ -218,7 +219,7 @@ func TestAnEndpointThatAcceptsAWrongPasswordIsReportedOnceWhileItServes(t *testi
 		p := newProcess()
 		e := &p.facts.Upstreams[0].Endpoints[0]
 		key := [2]string{"emqx", e.Address}
-		p.facts.WrongPasswords = map[[2]string]string{key: "it accepts a wrong password"}
+		p.facts.FailedChallenges = map[[2]string]challenge.Failure{key: {Reason: challenge.AcceptsReason}}
 		if got := p.after(time.Minute); got != "hooks_missing" {
 			t.Errorf("problems = %q, want hooks_missing", got)
 		}
@@ -231,6 +232,24 @@ func TestAnEndpointThatAcceptsAWrongPasswordIsReportedOnceWhileItServes(t *testi
 		e.Draining, e.Drained = true, true
 		if got := p.after(time.Minute); got != "" {
 			t.Errorf("problems of the drained endpoint = %q, want none", got)
+		}
+	})
+}
+
+func TestTheRemedyForNoEndpointIsThatOfItsMissingHooks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProcess()
+		u := &p.facts.Upstreams[0]
+		u.Endpoints = u.Endpoints[:1]
+		u.Endpoints[0].Excluded = true
+		p.facts.FailedChallenges = map[[2]string]challenge.Failure{{"emqx", u.Endpoints[0].Address}: {Reason: challenge.AcceptsReason}}
+		if got := p.after(time.Minute); got != "hooks_missing no_endpoint" {
+			t.Fatalf("problems = %q, want hooks_missing and no_endpoint", got)
+		}
+		for _, found := range p.Current() {
+			if found.Remedy != problem.MissingHooksAdvice {
+				t.Errorf("remedy of %s = %q, want that for missing hooks", found.Kind, found.Remedy)
+			}
 		}
 	})
 }

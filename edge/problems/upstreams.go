@@ -124,6 +124,9 @@ func (f *finder) checkAvailability(u *admin.Upstream) {
 		}
 		f.add(problem.NoEndpoint, subject, "no endpoint of %s can take %s (%s)", subject, work, why)
 		f.adviseIfClosing(u, &example)
+		if example.State == admin.Withheld && f.lacksHooks(u, &example) {
+			f.setRemedy(problem.MissingHooksAdvice)
+		}
 	}
 }
 
