@@ -142,7 +142,7 @@ func (d *demo) reviveBroker(ctx context.Context) {
 	}
 	up := pollUntil(ctx, timeout, func() bool { // The edge probes the broker once per fail_timeout.
 		e, err := d.front.endpoint(ctx, d.cluster.addr(victim))
-		return err == nil && e.Up
+		return err == nil && e.Up && !e.Excluded // It is withheld until the edge has tested its hooks.
 	})
 	d.screen.logf("Broker %d is back. Existing connections stay where they are. Every third device reconnects now.", victim+1)
 	result := d.reconnectEveryThird(ctx, 0, victim)

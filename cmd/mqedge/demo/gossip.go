@@ -83,7 +83,7 @@ func (d *demo) addBroker(ctx context.Context) {
 	var e admin.Endpoint
 	used := pollUntil(ctx, timeout, func() bool {
 		e, err = d.front.endpoint(ctx, addr)
-		return err == nil && e.Up
+		return err == nil && e.Up && !e.Excluded // It is withheld until the edge has tested its hooks.
 	})
 	took := brief(time.Since(began))
 	if ctx.Err() != nil {

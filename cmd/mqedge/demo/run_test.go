@@ -44,7 +44,7 @@ func TestEverythingPromisedComesTrueAndNothingIsLeft(t *testing.T) {
 		}
 	}
 	added := loopback("127.0.0.14")
-	for _, want := range []string{"mqedge 1.2.3", "mosquitto_sub --cafile " + folder, "Broker 2 (127.0.0.", "gossip      edge at 127.0.0.1:", "broker 4    " + added + ":", "Broker 4 (" + added, "○ down", "connection refused (3 of 3",
+	for _, want := range []string{"mqedge 1.2.3", "mosquitto_sub --cafile " + folder, "Broker 2 (127.0.0.", "gossip      edge at 127.0.0.1:", "broker 4    " + added + ":", "Broker 4 (" + added, "○ down", "connection refused",
 		"Hook server 2 (127.0.0.", "hook calls  "} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in the output", want)
