@@ -11,9 +11,10 @@
 //	run mqedge                  edge, configs, upgrade, gossip, releases
 //	control and observe it      admin, commands, background, terminal, init, maintenance, health
 //	connect MQTT clients        device, paho, logins
-//	start servers               endpoint, hooks, http (with gRPC), websocket, dns, nginx
+//	start servers               endpoint, node, hooks, http (with gRPC), websocket, dns, nginx
 //	move clients live           live
 //	restart nodes               rolling
+//	let nodes lose their hooks  guard
 //	make certificates           tls
 //	imitate a host              namespace, container, systemd, system
 //	run helper processes        process

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -108,13 +109,18 @@ func TestLongTheStopOfASidecarWithholdsNoFurtherNode(t *testing.T) {
 	t.Parallel()
 	hosts, c := newInternet(t, uniqueName("stopped-sidecar"), 2).hosts, newCluster(t)
 	a, b := startLoopbackHost(t, c, hosts[0], mqedge), startLoopbackHost(t, c, hosts[1], mqedge)
-	e, withoutHooks := a.startEdge(c, mqedge), b.brokers[1]
-	b.nodes[1].unloadHooks()
-	e.awaitExcluded(withoutHooks, true)
+	for _, n := range slices.Concat(a.nodes[:], b.nodes[:]) {
+		n.ownPasswords.Store(true) // So only reports can withhold a node. A challenge would rightly find that its hook calls fail.
+	}
+	e, withoutHooks := a.startEdge(c, mqedge), b.nodes[1]
+	withoutHooks.unloadHooks()
+	e.awaitWithheld("emqx", withoutHooks.tcp, unloadedReason)
 
 	b.agent.stopInOrder()
 	e.awaitStopped("agent-2")
-	if by := a.serves(e, 12); len(by) != 3 || by[withoutHooks.address()] > 0 {
-		t.Errorf("clients by endpoint = %v, want some at each but %s", by, withoutHooks.address())
+	for _, got := range e.upstream("emqx").Endpoints {
+		if want := got.Address == withoutHooks.tcp; got.Draining != want {
+			t.Errorf("endpoint = %+v, want withheld = %t", got, want)
+		}
 	}
 }

@@ -121,7 +121,7 @@ func (j hostsJourney) installWithFileOf(number, other int) {
 	j.shell.run(fmt.Sprintf("cp agent-10.0.0.%d.yaml agent-10.0.0.%d.yaml", other, number))
 	j.installAgent(number)
 	j.startNodeOn(number)
-	j.loadHooks(j.host(number), j.nodeName(number))
+	j.nodes[len(j.nodes)-1].loadHooksAtAgent()
 }
 
 func (j hostsJourney) correctFile(number, other int) {

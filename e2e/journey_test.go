@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -13,8 +12,6 @@ import (
 	"testing"
 
 	paho3 "github.com/eclipse/paho.mqtt.golang"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/internal/standin/broker"
@@ -206,7 +203,7 @@ func (j *journey) restartNodes() {
 		script.awaitCall(restart, fmt.Sprint("instance_", i+1))
 		node.stop()
 		node.start()
-		j.loadHooks(node.on, node.name)
+		node.loadHooksAtAgent()
 		script.exit(0)
 	}
 	restart.wantExit(0)
@@ -219,17 +216,6 @@ func (j *journey) awaitNodes() {
 		e.awaitVerdicts("mqtt_broker", "passes", len(j.nodes))
 		e.awaitHealthy("mqtt_broker", j.endpoints()...)
 	}
-}
-
-func (j *journey) loadHooks(on guideHost, node string) {
-	onHost := grpc.WithContextDialer(func(_ context.Context, address string) (net.Conn, error) { return on.dial(address) })
-	caller := startEMQX(j.t, "127.0.0.1:9000", node, insecure.NewCredentials(), onHost)
-	eventually(j.t, func() string {
-		if hooks, err := caller.load(); !strings.Contains(hooks, "client.authenticate") {
-			return fmt.Sprintf("%s gets the hooks %q: %v", node, hooks, err)
-		}
-		return ""
-	})
 }
 
 // connect adds devices with Paho's defaults, which must be accepted at their first attempt.

@@ -54,7 +54,14 @@ type (
 	upstreamState struct {
 		Name, Protocol string
 		Endpoints      []endpointState
-		ExHook         struct{ Drift []struct{ Node string } }
+		ExHook         struct {
+			Nodes []hookNodeState
+			Drift []struct{ Node string }
+		}
+	}
+	hookNodeState struct {
+		Name, Hooks string
+		Calls       int
 	}
 	certificateState struct {
 		File      string

@@ -246,11 +246,18 @@ func (e *edge) reload(config string) {
 func (e *edge) restart(program string) *edge {
 	e.t.Helper()
 	e.signal(syscall.SIGTERM)
+	next := e.successor(program)
+	next.launch()
+	next.awaitReady()
+	return next
+}
+
+// successor waits for the end of an edge, and prepares a process with its configuration and its state files.
+func (e *edge) successor(program string) *edge {
+	e.t.Helper()
 	e.exit()
 	next := newEdge(e.t, "").withProgram(program)
 	next.dir, next.cmd.Dir, next.cmd.Args = e.dir, e.dir, []string{program, "run", "-c", e.path("mqedge.yaml")}
-	next.launch()
-	next.awaitReady()
 	return next
 }
 

@@ -21,9 +21,8 @@ func startPasswordServer(t testing.TB, address string) *provider {
 }
 
 func checkPassword(stream grpc.ServerStream, method string, request []byte) (reply []byte, err error) {
-	const passwordField = 4
 	if method == "OnClientAuthenticate" && subjectField(request, passwordField) != livePassword {
-		return []byte{0x08, 2, 0x18, 0}, nil // STOP_AND_RETURN, false
+		return []byte(denied), nil
 	}
 	if method == "OnSessionResumed" {
 		select {

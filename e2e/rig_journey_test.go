@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mochi-mqtt/server/v2/packets"
+	"google.golang.org/grpc"
 
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -163,8 +164,9 @@ func (g guideHost) startServiceWith(file string, program ...string) *edge {
 	return e
 }
 
-// guideNode stands for an EMQX node of the guide. It needs a password, and reports logins below $SYS.
+// guideNode stands for an EMQX node of the guide. It needs a password before it calls any hook, and reports logins below $SYS.
 type guideNode struct {
+	authChain
 	on      guideHost
 	cluster *broker.Cluster
 	name    string
@@ -175,7 +177,7 @@ type guideNode struct {
 func (n *guideNode) start() {
 	for _, port := range n.ports {
 		var self atomic.Pointer[broker.Node]
-		o := broker.Options{Addr: fmt.Sprint("0.0.0.0:", port), ProxyProtocol: true, Authenticate: needPassword, OnEvent: reportLogins(&self, n.name)}
+		o := broker.Options{Addr: fmt.Sprint("0.0.0.0:", port), ProxyProtocol: true, Authenticate: n.logIn, OnEvent: reportLogins(&self, n.name)}
 		must.Succeed(n.on.t, n.on.do(func() error {
 			node, err := n.cluster.Start(o)
 			self.Store(node)
@@ -191,6 +193,26 @@ func (n *guideNode) stop() {
 		port.Close()
 	}
 	n.running = nil
+	n.hangUp()
+}
+
+func (n *guideNode) logIn(ctx context.Context, connect packets.Packet, client net.Addr) byte {
+	if code := needPassword(ctx, connect, client); code != packets.CodeSuccess.Code {
+		return code
+	}
+	return n.authenticate(ctx, connect, client)
+}
+
+// loadHooksAtAgent makes the node load its hooks from the process on its host.
+func (n *guideNode) loadHooksAtAgent() {
+	onHost := grpc.WithContextDialer(func(_ context.Context, address string) (net.Conn, error) { return n.on.dial(address) })
+	n.t, n.emqxName, n.dialOptions = n.on.t, n.name, []grpc.DialOption{onHost}
+	eventually(n.t, func() string {
+		if hooks := n.loadHooksAt("127.0.0.1:9000"); !strings.Contains(hooks, "client.authenticate") {
+			return fmt.Sprintf("%s gets the hooks %q", n.name, hooks)
+		}
+		return ""
+	})
 }
 
 func needPassword(_ context.Context, connect packets.Packet, _ net.Addr) byte {

@@ -1,26 +1,19 @@
 package e2e
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
-
-	"github.com/mochi-mqtt/server/v2/packets"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
-	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // restartScript stands for the operator's command. It notes its argument, and runs until the test gives it an exit code.
@@ -70,47 +63,8 @@ func (s *restartScript) exit(code int) {
 	must.Value(fmt.Fprintln(s.codes, code))(s.t)
 }
 
-// rollingNode is a stand-in node that can return at its addresses.
-type rollingNode struct {
-	*broker.Node
-	liveNode
-	t      testing.TB
-	name   string
-	backup bool
-	// checksPasswords makes the node refuse every password but journeyPassword. Logins without any password are always accepted.
-	checksPasswords atomic.Bool
-	failedLogins    atomic.Int64
-}
-
-func (n *rollingNode) authenticate(ctx context.Context, connect packets.Packet, client net.Addr) byte {
-	if !n.checksPasswords.Load() || len(connect.Connect.Password) == 0 {
-		return packets.CodeSuccess.Code
-	}
-	code := needPassword(ctx, connect, client)
-	if code != packets.CodeSuccess.Code {
-		n.failedLogins.Add(1)
-	}
-	return code
-}
-
-// restartIn stops the node if it runs, and starts it as a member of a cluster.
-func (n *rollingNode) restartIn(c *broker.Cluster) {
-	n.t.Helper()
-	n.Close()
-	n.Node = must.Value(c.Start(broker.Options{Addr: n.tcp, WebSocketAddr: n.ws, ProxyProtocol: true, Authenticate: n.authenticate}))(n.t)
-	n.t.Cleanup(n.Node.Close)
-}
-
-// loadHooks makes the node load its hooks at an edge.
-func (n *rollingNode) loadHooks(e *edge) *emqx {
-	n.t.Helper()
-	caller := startEMQX(n.t, e.addr("hooks"), "emqx@"+n.host, insecure.NewCredentials())
-	caller.awaitLoad()
-	return caller
-}
-
 // devices returns how many clients of [rollingSite.connect] the node has for a listener.
-func (n *rollingNode) devices(listener string) (count int) {
+func (n *standInNode) devices(listener string) (count int) {
 	for _, c := range n.Clients() {
 		if strings.HasPrefix(c.ID, "device-"+listener) {
 			count++
@@ -124,7 +78,7 @@ func (n *rollingNode) devices(listener string) (count int) {
 type rollingSite struct {
 	*cluster
 	brokers       *broker.Cluster
-	n1, n2, n3    *rollingNode
+	n1, n2, n3    *standInNode
 	hookServers   [2]*provider
 	script        *restartScript
 	first, second *upgradable // Commands go to the first.
@@ -134,14 +88,12 @@ type rollingSite struct {
 func newRollingSite(t testing.TB) *rollingSite {
 	t.Helper()
 	s := &rollingSite{cluster: newCluster(t), brokers: broker.NewCluster(), script: newRestartScript(t)}
-	node := func(number int) *rollingNode {
-		n := &rollingNode{t: t, name: fmt.Sprint("n", number)}
-		n.liveNode, n.Node = startStandIn(t, s.brokers, broker.Options{Addr: fmt.Sprint(s.net, 100+number, ":0"), Authenticate: n.authenticate})
-		return n
+	node := func(number int) *standInNode {
+		return startStandInNode(t, s.brokers, fmt.Sprint("n", number), fmt.Sprint(s.net, 100+number))
 	}
 	s.n1, s.n2, s.n3 = node(1), node(2), node(3)
 	for i := range s.hookServers {
-		s.hookServers[i] = startProvider(t, testport.Reserve(t), "client.authenticate")
+		s.hookServers[i] = startPasswordProvider(t)
 	}
 	return s
 }
@@ -155,7 +107,22 @@ func startRollingSite(t testing.TB) *rollingSite {
 	return s
 }
 
-func (s *rollingSite) nodes() []*rollingNode { return []*rollingNode{s.n1, s.n2, s.n3} }
+// loadHooks makes all nodes load their hooks at a relay, and waits until both edges have found that they call them.
+func (s *rollingSite) loadHooks(relay *edge) {
+	s.t.Helper()
+	loadHooksAt(relay, s.nodes()...)
+	s.awaitHooks()
+}
+
+func (s *rollingSite) awaitHooks() {
+	s.t.Helper()
+	for _, e := range s.edges() {
+		e.awaitIdentified(s.nodes()...)
+		e.awaitAllInService()
+	}
+}
+
+func (s *rollingSite) nodes() []*standInNode { return []*standInNode{s.n1, s.n2, s.n3} }
 
 func (s *rollingSite) edges() []*edge { return []*edge{s.first.edge, s.second.edge} }
 
@@ -216,7 +183,7 @@ func (s *rollingSite) awaitVerdicts(verdict string, want int) {
 }
 
 // awaitDrained waits until commands drain exactly these nodes, on both edges and in both upstreams.
-func (s *rollingSite) awaitDrained(want ...*rollingNode) {
+func (s *rollingSite) awaitDrained(want ...*standInNode) {
 	s.t.Helper()
 	for _, e := range s.edges() {
 		for _, n := range s.nodes() {
@@ -259,7 +226,7 @@ func (s *rollingSite) roll(arguments string) *job {
 }
 
 // restart waits for the script's call with a value, and restarts a node as the operator intends.
-func (s *rollingSite) restart(j *job, value string, n *rollingNode) {
+func (s *rollingSite) restart(j *job, value string, n *standInNode) {
 	s.t.Helper()
 	s.script.awaitCall(j, value)
 	if left := n.devices("tcp") + n.devices("ws"); left > 0 {
@@ -270,7 +237,7 @@ func (s *rollingSite) restart(j *job, value string, n *rollingNode) {
 }
 
 // finish restarts nodes that have no values, and waits until the rolling restart has succeeded.
-func (s *rollingSite) finish(j *job, nodes ...*rollingNode) {
+func (s *rollingSite) finish(j *job, nodes ...*standInNode) {
 	s.t.Helper()
 	for _, n := range nodes {
 		s.restart(j, n.name, n)

@@ -13,7 +13,7 @@ import (
 )
 
 // connectVanished connects devices with persistent sessions to one node, and returns their ids. They cannot move live, and never reconnect.
-func (s *rollingSite) connectVanished(count int, to *rollingNode) (ids []string) {
+func (s *rollingSite) connectVanished(count int, to *standInNode) (ids []string) {
 	s.t.Helper()
 	for _, n := range s.nodes() {
 		if n != to {
@@ -75,6 +75,7 @@ func TestLongARepeatedDrainStillKnowsTheShareOfAbsentClients(t *testing.T) {
 	a, b := nodeA.tcp, nodeB.tcp
 	all := newCluster(t).edges(2, "send_proxy: v2, endpoints: "+endpoints(a, b), "")
 	all[1].command("drain", "emqx", b)
+	all[0].awaitCommandedDrain(b, true)
 	for i := range 20 {
 		if i < 2 {
 			connectWithSession(t, all[1], fmt.Sprint("vanished-", i))
@@ -83,12 +84,13 @@ func TestLongARepeatedDrainStillKnowsTheShareOfAbsentClients(t *testing.T) {
 		}
 	}
 	all[1].command("enable", "emqx", b)
+	all[0].awaitCommandedDrain(b, false)
 	all[0].begin("drain emqx "+a+" --over 0 --wait --return-timeout 1s").wantExit(5, "2 of 20")
 	all[0].begin("drain emqx "+a+" --wait --return-timeout 1s --max-absent-percent 10").wantExit(0, "2 of 20")
 }
 
 // awaitDown stops a node, and waits until the first edge has noticed that.
-func (s *rollingSite) awaitDown(n *rollingNode) {
+func (s *rollingSite) awaitDown(n *standInNode) {
 	s.t.Helper()
 	n.Close()
 	s.first.awaitVerdicts("emqx", "down", 1)

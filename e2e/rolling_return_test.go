@@ -65,12 +65,13 @@ func TestLongARollingRestartWaitsForANodeThatReturnsWithoutHooks(t *testing.T) {
 			s.startEdges(s.memberSharing("drains"), s.memberSharing("drains"))
 			s.awaitVerdicts("passes", 3)
 			called := s.edges()[i]
-			hooks := s.n1.loadHooks(called)
-			s.n2.loadHooks(called)
+			loadHooksAt(called, s.nodes()...)
+			called.awaitIdentified(s.nodes()...) // The other edge hears nothing of the hooks.
+			called.awaitAllInService()
 
 			j := s.roll("n1")
 			s.script.awaitCall(j, "n1")
-			hooks.unloadHooks()
+			s.n1.unloadHooks()
 			s.n1.restartIn(s.brokers)
 			s.script.exit(0)
 			j.awaitLine("n1", "its hooks")

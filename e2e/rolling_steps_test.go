@@ -11,8 +11,9 @@ import (
 func TestLongEnableWaitLeavesANodeDrainedUntilItIsFit(t *testing.T) {
 	t.Parallel()
 	s := startRollingSite(t)
+	s.loadHooks(s.second.edge)
 	s.first.command("drain", "n1", "--unless-last", "--wait")
-	s.n1.loadHooks(s.second.edge).unloadHooks()
+	s.n1.unloadHooks()
 	s.n1.restartIn(broker.NewCluster())
 	s.awaitVerdicts("outside", 1)
 	s.first.begin("enable n1 --wait --local --timeout 1s").wantExit(3, "outside its cluster") // A slow second edge would give 4.
@@ -44,14 +45,15 @@ func TestLongDrainUnlessLastKeepsTheLastFitNodeOfEveryEdge(t *testing.T) {
 func TestLongDrainUnlessLastAndEnableWaitRestartHookServers(t *testing.T) {
 	t.Parallel()
 	s := startRollingSite(t)
-	callers := []*emqx{s.n1.loadHooks(s.first.edge), s.n2.loadHooks(s.second.edge)}
+	s.n1.loadHooks(s.first.edge)
+	loadHooksAt(s.second.edge, s.n2, s.n3)
 	awaitLoaded := func(server *provider, want float64) {
 		for _, e := range s.edges() {
 			e.awaitMetric(fmt.Sprintf(`mqedge_exhook_provider_loaded{endpoint=%q,upstream="hooks"}`, server.addr), want)
 		}
 	}
 	for _, e := range s.edges() { // A hook server also counts as loaded while the status has no node yet.
-		e.awaitStatus("emqx@" + s.net)
+		e.awaitStatus("@" + s.net)
 	}
 	awaitLoaded(s.hookServers[1], 1)
 	for i, server := range s.hookServers {
@@ -66,12 +68,12 @@ func TestLongDrainUnlessLastAndEnableWaitRestartHookServers(t *testing.T) {
 		s.second.awaitCommandedDrain(server.addr, true)
 		restarted := startProvider(t, server.addr, "client.authenticate")
 		j.wantExit(0, "enabled")
-		if got := restarted.received(); strings.Count(strings.Join(got, " "), "OnProviderLoaded") < len(callers) {
+		if got := restarted.received(); strings.Count(strings.Join(got, " "), "OnProviderLoaded") < len(s.nodes()) {
 			t.Errorf("the hook server was enabled after the calls %q, want OnProviderLoaded of each node", got)
 		}
-		for _, caller := range callers {
-			if got, err := caller.authenticate("device"); err != nil || got != allowed {
-				t.Errorf("a login at %s gets %q and the error %v, want it to be allowed", caller.node, got, err)
+		for _, n := range s.nodes() {
+			if !n.admits("device", journeyPassword) {
+				t.Errorf("%s refuses a device", n.name)
 			}
 		}
 	}

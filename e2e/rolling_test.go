@@ -13,7 +13,7 @@ import (
 )
 
 // awaitRebalance waits until a node has clients in both upstreams.
-func (n *rollingNode) awaitRebalance() {
+func (n *standInNode) awaitRebalance() {
 	n.t.Helper()
 	eventually(n.t, func() string {
 		if tcp, ws := n.devices("tcp"), n.devices("ws"); tcp == 0 || ws == 0 {
@@ -44,7 +44,7 @@ func TestARollingRestartKeepsTheClientsOfBothEdgesConnected(t *testing.T) {
 func TestLongARollingRestartStopsAtAFailingCommandAndSaysHowToContinueOrGiveUp(t *testing.T) {
 	t.Parallel()
 	s := startRollingSite(t)
-	failAt := func(j *job, value string, n *rollingNode) {
+	failAt := func(j *job, value string, n *standInNode) {
 		s.script.awaitCall(j, value)
 		s.script.exit(255)
 		j.wantExit(1, "script ends with 255", "status 255")
