@@ -145,3 +145,24 @@ func TestCompatAnUpgradeOfEdgeAndSidecarsWithholdsNoHealthyNode(t *testing.T) {
 		})
 	}
 }
+
+// Without an active check, only failed connections show that a node is down. A node that awaits its challenge gets none from devices.
+func TestAKilledNodeIsFoundDownWithoutAnActiveCheck(t *testing.T) {
+	t.Parallel()
+	s := startGuardSite(t, guardSetup{})
+	s.relay.awaitLastingConnection(s.b)
+	s.b.Close()
+	eventually(t, func() string {
+		if got := s.edge.endpoint("emqx", s.b.tcp); got.Up && !got.Draining {
+			return fmt.Sprintf("endpoint = %+v, want the edge to notice the end of its hook connection", got)
+		}
+		return ""
+	})
+	eventually(t, func() string {
+		must.Succeed(t, s.edge.logInWith("mqtt", journeyPassword))
+		if got := s.edge.endpoint("emqx", s.b.tcp); got.Up {
+			return fmt.Sprintf("endpoint = %+v, want it down", got)
+		}
+		return ""
+	})
+}
