@@ -100,8 +100,8 @@ func TestLongNodesGetDevicesAfterTheirHooksAreRemovedAsTheManualSays(t *testing.
 			s.awaitDevicesAt(s.a, s.b)
 		}
 		if s.sidecar {
-			gossip, _, _ := strings.Cut(string(mustRead(t, s.relay.path("mqedge.yaml"))), "listeners:")
-			s.relay.reload(gossip)
+			config := string(mustRead(t, s.relay.path("mqedge.yaml")))
+			s.relay.reload(strings.Replace(config, "exhook: {}", "hash_metadata: client", 1)) // It now balances plain gRPC.
 		}
 		s.edge.reload(s.gossip + s.configWith("", ""))
 		s.health = quickCheck
