@@ -15,18 +15,11 @@ const minDialTimeout = 2 * time.Second
 // Addresses returns at least one address of a host, or an error. If the DNS answers for only IPv4 or IPv6, it waits for the other family
 // for two seconds, or until ctx ends.
 func Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
-	return Refresh(ctx, host, nil)
-}
-
-// Refresh is like [Addresses], but if the query for IPv4 or IPv6 fails, it returns that family's addresses from known instead.
-func Refresh(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error) {
-	resolver := New(host, Options{Known: known})
+	resolver := New(host, Options{})
 	defer resolver.Close()
 	if addrs, err := resolver.Lookup(ctx); len(addrs) == 0 {
 		return nil, err
 	}
-	// Lookup sets no deadline if addresses were known. Wait for the slower family anyway, because Close would discard its response.
-	resolver.awaitDeadline = time.Now().Add(slowFamilyWait)
 	return resolver.AwaitLate(ctx), nil
 }
 
