@@ -30,8 +30,7 @@ var (
 	clientErrorsDesc = prometheus.NewDesc("mqedge_grpc_refused_total",
 		"Errors of gRPC clients, by reason: call (a call exceeds a limit or is not gRPC), stream (a stream violates HTTP/2) or connection (mqedge closed a client's connection because of the client's errors).", []string{"upstream", "reason"}, nil)
 	nodesDesc = prometheus.NewDesc("mqedge_exhook_nodes",
-		"EMQX nodes by the state of their hooks: loaded (in use), unconfirmed (not called since the node loaded them, or may have restarted), "+
-			"partial (loaded before all hook servers had registered) or missing.", []string{"upstream", "hooks"}, nil)
+		"EMQX nodes by the state of their hooks: loaded (in use), unconfirmed (not called since a load or a possible restart), partial (loaded before all hook servers had registered) or missing.", []string{"upstream", "hooks"}, nil)
 	nodeCallsDesc = prometheus.NewDesc("mqedge_exhook_node_calls_total",
 		"Hook calls by the EMQX node that made them. At most 64 nodes have their own series. The calls of further nodes are counted under the node name other. When all 64 series are in use, a new node takes the place of a node that has made no call for 30 seconds.", []string{"upstream", "node"}, nil)
 )
