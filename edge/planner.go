@@ -37,6 +37,9 @@ func (p *planner) prepare() error {
 // isFirstConfig reports whether the process has had no configuration yet.
 func (p *planner) isFirstConfig() bool { return p.old.config == nil }
 
+// isStart reports whether this is the first configuration of a process that inherits no state from an upgrade.
+func (p *planner) isStart() bool { return p.isFirstConfig() && p.options.Predecessor == nil }
+
 // takenSockets returns the inherited sockets that the new or the old generation already uses.
 func (p *planner) takenSockets() []*sockets.Inherited {
 	return slices.Concat(p.g.inheritedInUse(), p.old.inheritedInUse())

@@ -43,7 +43,7 @@ func (p *planner) useStateFile() (err error) {
 	if path == "" {
 		return nil
 	}
-	load := p.isFirstConfig() && p.options.Predecessor == nil
+	load := p.isStart()
 	p.g.stateFile, err = component.Use(p.plan, component.Spec[*statefile.File]{
 		Name: stateFileComponent, Settings: path,
 		Stateless: "the store passes on its records itself", // Why an upgrade passes nothing on.
