@@ -241,14 +241,13 @@ func hookNames(specs []hook.Spec) string {
 	return strings.Join(all, ", ")
 }
 
-// clientChecks says how the hooks of an upstream check clients, in any version of ExHook.
+// clientChecks says whether the hooks of an upstream check clients, in any version of ExHook.
 type clientChecks struct {
-	known         bool // The upstream knows its hooks. Otherwise the other fields are false.
-	authenticates bool // They include client.authenticate.
-	authorizes    bool // They include client.authorize.
+	known    bool // The upstream knows its hooks.
+	included bool // They include client.authenticate or client.authorize.
 }
 
-// observations describes whether each named node has its hooks, and how the hooks check clients.
+// observations describes whether each named node has its hooks, and whether the hooks check clients.
 func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 	for v := hook.V1; v <= hook.V3; v++ {
 		specs, known := t.hookListFor(v)
@@ -260,8 +259,7 @@ func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 		}
 		authenticates, authorizes := includes(hook.ClientAuthenticate), includes(hook.ClientAuthorize)
 		checks.known = checks.known || known
-		checks.authenticates = checks.authenticates || authenticates
-		checks.authorizes = checks.authorizes || authorizes
+		checks.included = checks.included || authenticates || authorizes
 		for name, n := range t.nodes.byName[v] {
 			if name == "" {
 				continue
