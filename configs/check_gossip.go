@@ -141,7 +141,7 @@ func (c *checker) checkGossipKeyFile(g *Gossip) {
 		c.reportMissing("gossip.key_file", missingKeyRemedy)
 		return
 	}
-	data, err := readRegular(g.KeyFile, maxValueFile)
+	data, err := readRegular(g.KeyFile, keyfile.MaxGossipFileSize)
 	if err == nil {
 		if err = checkGossipKeys(textfile.Decode(data)); err != nil {
 			err = fmt.Errorf("%s %w: %s", g.KeyFile, err, keysRemedy)

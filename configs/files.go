@@ -26,7 +26,7 @@ type FileUse struct {
 // Files returns the paths in a valid configuration file, including those in ${file:…}, so that `mqedge doctor` can check their permissions.
 // It omits paths with ${VAR:-default}, because the systemd service may have a different environment than this process.
 func Files(file string) []FileUse {
-	data, err := readRegular(file, maxFileSize)
+	data, err := readRegular(file, MaxFileSize)
 	if err != nil {
 		return nil
 	}

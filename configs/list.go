@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
-	"os"
 	"strings"
 
 	"github.com/mqedge/mqedge/configs/listfile"
@@ -68,7 +67,7 @@ func networkList(name string, parse func(*listLines, func(netip.Prefix)) (int, e
 // Load returns the content of a list file, or why the file cannot be read. files may be nil. Errors are as for [filecache.Load].
 func (f ListFormat[T]) Load(files *filecache.Cache, file string) (*listfile.Content[T], error) {
 	return filecache.Load(files, filecache.Key{File: file, Format: f.Name}, filecache.Parser[*listfile.Content[T]]{
-		Open:  func(name string) (*os.File, error) { return openRegular(name, maxListFile) },
+		Open:  openList,
 		Parse: func(s *filecache.Source) (*listfile.Content[T], error) { return f.read(file, s, s.Version, s.Reserve) },
 	})
 }

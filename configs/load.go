@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"gopkg.in/yaml.v3"
@@ -20,7 +20,8 @@ import (
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
-const maxFileSize = 4 << 20
+// MaxFileSize is the maximum size of a configuration, in bytes.
+const MaxFileSize = 4 << 20
 
 // Check finds mistakes that depend on the rest of the program. It also runs if some values of c already have an error.
 type Check func(c *Config, r Reporter)
@@ -109,7 +110,7 @@ func (r *report) result(cfg *Config) (*Config, Problems) {
 // LoadAdmin returns the admin section of a file, and reports whether its address is known. Mistakes in other sections do not matter, and the
 // files that they name are not checked. The name of a token file is empty if it has a mistake. The problems are only those that decoding finds.
 func LoadAdmin(file string) (admin Admin, problems Problems, known bool) {
-	data, err := readRegular(file, maxFileSize)
+	data, err := readRegular(file, MaxFileSize)
 	if err != nil {
 		return Admin{}, Problems{{File: file, Line: 1, Column: 1, Message: err.Error()}}, false
 	}
@@ -174,18 +175,13 @@ func decode(r *report, name string, data []byte) *Config {
 	return &cfg
 }
 
-// readConfig reads up to one byte more than maxFileSize, so that checkText can reject a file that is too large.
+// readConfig accepts a pipe too, unlike [readRegular]. Its errors leave out the name, because each [Problem] begins with it.
 func readConfig(file string) ([]byte, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the file: %s", fileerror.Cause(err))
-	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.IsDir() {
+	data, err := textfile.ReadAtMost(file, MaxFileSize)
+	switch {
+	case errors.Is(err, syscall.EISDIR):
 		return nil, errors.New("this is a directory: give the name of a file in it")
-	}
-	data, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
-	if err != nil {
+	case err != nil:
 		return nil, fmt.Errorf("cannot read the file: %s", fileerror.Cause(err))
 	}
 	return data, nil

@@ -18,9 +18,9 @@ func TestLoadSaysWhatIsWrongWithAFileItCannotRead(t *testing.T) {
 		"missing":   {filepath.Join(dir, "no.yaml"), "/no.yaml:1:1: cannot read the file: no such file or directory"},
 		"directory": {dir, ":1:1: this is a directory: give the name of a file in it"},
 		"below":     {filepath.Join(dir, "big.yaml", "x"), "/x:1:1: cannot read the file: not a directory"},
-		"huge":      {filepath.Join(dir, "big.yaml"), "/big.yaml:1:1: the file is larger than 4MiB, the maximum size of a configuration"},
+		"huge":      {filepath.Join(dir, "big.yaml"), "/big.yaml:1:1: cannot read the file: the file is larger than the limit of 4 MiB: check the path"},
 	} {
-		write(t, filepath.Join(dir, "big.yaml"), make([]byte, maxFileSize+1))
+		write(t, filepath.Join(dir, "big.yaml"), make([]byte, MaxFileSize+1))
 		t.Run(name, func(t *testing.T) {
 			cfg, problems := Load(c.file)
 			if cfg != nil || len(problems) != 1 || !strings.HasSuffix(problems[0].String(), c.want) {

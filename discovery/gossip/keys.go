@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/mqedge/mqedge/internal/fileerror"
 	"github.com/mqedge/mqedge/internal/keyfile"
+	"github.com/mqedge/mqedge/internal/permission"
 	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
@@ -20,9 +22,12 @@ func loadKeys(file string) ([][]byte, error) {
 	if file == "" {
 		return nil, errors.New("gossip.key_file: is missing; " + keysRemedy)
 	}
-	data, err := textfile.Read(file)
-	if err != nil {
+	data, err := textfile.Read(file, keyfile.MaxGossipFileSize)
+	if errors.Is(err, fs.ErrNotExist) { // The command would overwrite a file that was named by mistake.
 		return nil, fmt.Errorf("gossip.key_file %s: %w; create the file with: mqedge keygen > %s", file, fileerror.Cause(err), shellword.Path(file))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("gossip.key_file %s: %w", file, permission.Cause(file, err))
 	}
 	keys, err := parseKeys(data)
 	if err != nil {

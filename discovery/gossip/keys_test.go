@@ -249,3 +249,12 @@ func TestOptionsThatCannotWorkAreNamedWithTheRemedy(t *testing.T) {
 		}
 	}
 }
+
+func TestAKeyFileAboveTheLimitIsRefusedWithoutAdviceToOverwriteIt(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "keys")
+	must.Succeed(t, os.WriteFile(file, make([]byte, 64<<10+1), 0o600))
+	want := "gossip.key_file " + file + ": the file is larger than the limit of 64 KiB: check the path"
+	if _, err := loadKeys(file); err == nil || err.Error() != want {
+		t.Errorf("error = %v, want %s", err, want)
+	}
+}

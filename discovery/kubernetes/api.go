@@ -12,17 +12,19 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/resolve"
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 const (
 	defaultAccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
+	// maxAccountFile is the maximum size of a ConfigMap, from which the kubelet takes ca.crt.
+	maxAccountFile = 1 << 20
 
 	listTimeout = 30 * time.Second
 	// watchTime is how long the server is asked to keep a watch open. The client waits listTimeout longer.
@@ -52,7 +54,7 @@ func clusterOf(getenv func(string) string) (cluster, error) {
 
 // read returns the present content of a file of the service account. The kubelet replaces these files while the pod runs.
 func (c cluster) read(name string) (string, error) {
-	content, err := os.ReadFile(filepath.Join(c.accountDir, name))
+	content, err := textfile.ReadAtMost(filepath.Join(c.accountDir, name), maxAccountFile)
 	if err != nil {
 		return "", fmt.Errorf("cannot read the service account: %w; set automountServiceAccountToken: true in the pod", err)
 	}

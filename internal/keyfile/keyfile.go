@@ -11,6 +11,9 @@ import (
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
+// MaxGossipFileSize is the maximum size of gossip.key_file, in bytes.
+const MaxGossipFileSize = 64 << 10
+
 // Limits says which keys a file may contain.
 type Limits struct {
 	Sizes   []int // The allowed sizes of a decoded key, in bytes.

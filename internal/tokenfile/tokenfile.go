@@ -5,18 +5,20 @@ package tokenfile
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/mqedge/mqedge/internal/textfile"
 )
+
+// MaxSize is the maximum size of a token file, in bytes.
+const MaxSize = 64 << 10
 
 // ErrSeveralLines is the error for a content that no HTTP header can carry. Its text follows the name of the file.
 var ErrSeveralLines = errors.New("has several lines or is not text: write only the token into it, in UTF-8")
 
 // Read returns the token in a file. It is "" if the file has only white space.
 func Read(file string) (string, error) {
-	data, err := os.ReadFile(file)
+	data, err := textfile.ReadAtMost(file, MaxSize)
 	if err != nil {
 		return "", err
 	}

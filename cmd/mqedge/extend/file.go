@@ -39,7 +39,7 @@ func open(name string) (*file, error) {
 	if err := problems.Err(); err != nil {
 		return nil, err
 	}
-	text, err := textfile.Read(name)
+	text, err := textfile.Read(name, configs.MaxFileSize)
 	return &file{name: name, text: string(text), config: config}, err
 }
 
