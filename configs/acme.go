@@ -101,7 +101,7 @@ func checkCertificateName(text string) (string, error) {
 }
 
 func checkHTTPS(text string) error {
-	if u, err := url.Parse(text); err != nil || u.Scheme != "https" || u.Host == "" {
+	if u, err := url.Parse(text); err != nil || u.Scheme != "https" || u.Host == "" || hasBracket(u.Hostname()) {
 		return fmt.Errorf("%s is not an https URL: write one such as https://acme.example.com/directory", quote(text))
 	}
 	return nil

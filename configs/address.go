@@ -30,7 +30,7 @@ func splitAddress(text string) (hostPort, error) {
 	if strings.HasPrefix(text, "unix:") || strings.HasPrefix(text, "/") {
 		return hostPort{}, fmt.Errorf("%s is a Unix socket, which is not supported here: write host:port", quote(text))
 	}
-	if addr, err := netip.ParseAddr(text); err == nil {
+	if addr, err := netip.ParseAddr(text); err == nil && !hasBracket(text) {
 		if addr.Is6() {
 			if host, port, _ := strings.CutLast(text, ":"); wholeNumber.MatchString(port) && checkHost(host) == nil {
 				return hostPort{}, fmt.Errorf("%s needs brackets around the IPv6 address: write [%s]:%s", quote(text), host, port)
@@ -54,13 +54,15 @@ func splitAddress(text string) (hostPort, error) {
 		return hostPort{}, fmt.Errorf("port %d is out of range: write a number from 1 to 65535", port)
 	}
 	a := hostPort{host: strings.ToLower(host), port: port}
-	inner, bracketed := strings.CutPrefix(host, "[")
+	inner, bracketed := host, strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]")
 	if bracketed {
-		inner, bracketed = strings.CutSuffix(inner, "]")
+		inner = host[1 : len(host)-1]
 	}
 	ip, err := netip.ParseAddr(inner)
 	switch {
 	case host == "":
+	case hasBracket(inner):
+		return hostPort{}, fmt.Errorf("%s has a stray bracket: write host:port, or [address]:port for IPv6", quote(text))
 	case a.host == "localhost":
 		a.ip = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 		a.host = a.ip.String()
@@ -79,6 +81,9 @@ func splitAddress(text string) (hostPort, error) {
 	return a, nil
 }
 
+// hasBracket is also needed for an address that package netip has parsed, because netip allows any character in a zone.
+func hasBracket(text string) bool { return strings.ContainsAny(text, "[]") }
+
 func checkHost(host string) error {
 	if ip, err := netip.ParseAddr(host); err == nil && ip.Zone() == "" {
 		return nil
@@ -88,12 +93,14 @@ func checkHost(host string) error {
 		return fmt.Errorf("%s is not an IPv4 address", quote(host))
 	case len(host) > 253 || !hostName.MatchString(host):
 		return fmt.Errorf("%s is not a host name or an IP address", quote(host))
+	case strings.Contains(host, ".."):
+		return fmt.Errorf("%s has two dots in a row: remove one, or add the missing part of the name", quote(host))
 	}
 	return nil
 }
 
-// checkAuthority checks the :authority of HTTP/2, which is a host with an optional port.
-func checkAuthority(text string) error {
+// CheckAuthority checks a host with an optional port, as in a URL or in the :authority of HTTP/2.
+func CheckAuthority(text string) error {
 	address := text
 	if !strings.Contains(text, ":") || strings.HasSuffix(text, "]") {
 		address += ":443"

@@ -196,7 +196,7 @@ func checkBindIP(text string) error {
 }
 
 func checkAdvertise(text string) error {
-	if _, err := netip.ParseAddr(text); err == nil {
+	if _, err := netip.ParseAddr(text); err == nil && !hasBracket(text) {
 		return nil
 	}
 	if !strings.Contains(text, ":") {
@@ -257,7 +257,7 @@ func checkAnnouncedIP(text string) error {
 }
 
 func checkResolver(text string) error {
-	if addr, err := netip.ParseAddrPort(text); err != nil || addr.Port() == 0 {
+	if addr, err := netip.ParseAddrPort(text); err != nil || addr.Port() == 0 || hasBracket(addr.Addr().Zone()) {
 		return fmt.Errorf("%s is not IP:port: write the address of a DNS server, such as 127.0.0.1:53", quote(text))
 	}
 	return nil

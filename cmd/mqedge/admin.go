@@ -42,7 +42,8 @@ func (f *adminFlags) add(cmd *cobra.Command) {
 // client returns a client for the admin API. Flags override the configuration file. With --admin, no default file is read.
 func (f *adminFlags) client() (*admin.Client, error) {
 	addr, token := strings.TrimSuffix(strings.TrimPrefix(f.addr, "http://"), "/"), "" // Accept the dashboard's URL too.
-	if _, err := strconv.Atoi(addr); err == nil || strings.Contains(addr, "/") {
+	// The address is checked as the client will use it, because the client completes one such as :9901.
+	if addr != "" && configs.CheckAuthority(admin.NewClient(addr).Addr()) != nil {
 		return nil, &failure{exitUsage, fmt.Errorf("--admin %s: write HOST:PORT, such as %s", f.addr, configs.Default().Admin.Bind)}
 	}
 	var err error

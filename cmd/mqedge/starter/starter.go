@@ -143,7 +143,10 @@ func (s Setup) render(name string) []byte {
 
 // WithPort adds a port to a host name or an IP address. It leaves everything else as it is, including mistakes.
 func WithPort(address, port string) string {
-	host := strings.Trim(address, "[]")
+	host := address
+	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
+		host = host[1 : len(host)-1]
+	}
 	if _, err := netip.ParseAddr(host); err != nil && strings.Contains(address, ":") {
 		return address
 	}
