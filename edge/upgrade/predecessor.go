@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // Bounds for what a process accepts from its predecessor.
@@ -45,9 +47,16 @@ func Inherit() (*Predecessor, error) {
 	}
 	os.Unsetenv(upgradeEnvVar)
 	n, err := strconv.Atoi(text)
-	if err != nil || n < 0 || n > maxSockets {
+	if err != nil || n < 0 {
 		return nil, fmt.Errorf("the environment variable %s has the invalid value %q: mqedge sets it during upgrades, so do not set it yourself",
 			upgradeEnvVar, text)
+	}
+	if n > maxSockets {
+		err := fmt.Errorf("the running process has %s sockets, which exceeds the maximum of %s in an upgrade: "+
+			"remove bind addresses and reload first, or restart mqedge instead", numtext.Grouped(n), numtext.Grouped(maxSockets))
+		p := &Predecessor{response: os.NewFile(firstInheritedFD+responsePipe, "response pipe")}
+		p.Fail(err) // Otherwise `mqedge upgrade` could only report that this process has exited.
+		return nil, err
 	}
 	var files []*os.File
 	for fd := firstInheritedFD; fd < firstInheritedFD+firstSocket+n; fd++ {

@@ -205,6 +205,20 @@ func TestAMissingProgramIsAnError(t *testing.T) {
 	})
 }
 
+func TestAnUpgradeWithTooManySocketsFailsWithTheLimitAndTheRemedy(t *testing.T) {
+	sockets := make([]*os.File, maxSockets+1) // A nil file is closed in the new process, so the test needs no high limit of open files.
+	s, err := Start(Command{Path: os.Args[0]}, nil, sockets)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "the running process has 4,097 sockets, which exceeds the maximum of 4,096 in an upgrade: " +
+		"remove bind addresses and reload first, or restart mqedge instead"
+	if err := s.Serves(t.Context()); err == nil || err.Error() != want {
+		t.Errorf("error = %v, want %s", err, want)
+	}
+	<-s.Ended()
+}
+
 func TestAProcessThatWasNotUpgradedHasNoPredecessor(t *testing.T) {
 	p, err := Inherit()
 	if p != nil || err != nil {
