@@ -14,3 +14,6 @@ var ErrNoAnswer = errors.New("a CA is validating a challenge that this edge does
 
 // ErrOrder means that a chain is sorted wrongly: the key belongs to a certificate other than the first. [KeyPair.Load] wraps it.
 var ErrOrder = errors.New("put the server's or client's own certificate first, followed by the CA certificates")
+
+// errKeyMismatch means that the key belongs to none of the certificates of a chain.
+var errKeyMismatch = errors.New("configure a certificate and a key that belong together")

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -91,6 +92,14 @@ func (f file) privateKey() (*pem.Block, error) {
 
 // Load reads the chain and its key, and checks that they match. The result has its Leaf set.
 func (p KeyPair) Load() (*tls.Certificate, error) {
+	pair, err := p.loadOnce()
+	if errors.Is(err, errKeyMismatch) { // Kubernetes replaces both files in one step, which may have come between the two reads.
+		return p.loadOnce()
+	}
+	return pair, err
+}
+
+func (p KeyPair) loadOnce() (*tls.Certificate, error) {
 	cert, key := file{"the certificate in memory", p.CertPEM}, file{"the key in memory", p.KeyPEM}
 	if p.CertFile != "" || p.KeyFile != "" {
 		if p.CertFile == "" {
@@ -103,7 +112,9 @@ func (p KeyPair) Load() (*tls.Certificate, error) {
 		if cert, err = readFile(p.CertFile); err != nil {
 			return nil, err
 		}
-		if key, err = readFile(p.KeyFile); err != nil {
+		if p.KeyFile == p.CertFile { // A second read could find the key of a renewed certificate.
+			key = cert
+		} else if key, err = readFile(p.KeyFile); err != nil {
 			return nil, err
 		}
 	}
@@ -126,7 +137,7 @@ func (p KeyPair) Load() (*tls.Certificate, error) {
 		}
 	}
 	if tlserror.Of(err).Has(tlserror.KeyMismatch) {
-		return nil, fmt.Errorf("%s is not the key of %s: configure a certificate and a key that belong together", key.name, cert.name)
+		return nil, fmt.Errorf("%s is not the key of %s: %w", key.name, cert.name, errKeyMismatch)
 	}
 	if tlserror.Of(err).Has(tlserror.UnparsableKey) { // Go 1.27 appends the state of its ASN.1 parser, which does not help an operator.
 		return nil, fmt.Errorf("%s cannot be used with %s: failed to parse private key", key.name, cert.name)
