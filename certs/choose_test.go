@@ -92,7 +92,7 @@ func TestAWildcardForAnotherKeyTypeIsBetterThanAnExactNameTheClientCannotUse(t *
 // inUse returns the configuration for a new handshake.
 func inUse(t testing.TB, s *Store) *tls.Config {
 	t.Helper()
-	config, err := s.ServerConfig().GetConfigForClient(nil)
+	config, err := s.ServerConfig().GetConfigForClient(new(tls.ClientHelloInfo))
 	if err != nil {
 		t.Fatal(err)
 	}

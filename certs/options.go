@@ -18,7 +18,7 @@ type Options struct {
 
 	MinVersion, MaxVersion uint16        // zero: TLS 1.2 and the newest version
 	CipherSuites           []uint16      // up to TLS 1.2; the TLS 1.3 suites are not configurable
-	Curves                 []tls.CurveID // The groups for key exchange.
+	Curves                 []tls.CurveID // The groups for key exchange. Up to TLS 1.2, they are in order of preference.
 	ALPN                   []string      // in order of preference; a client that only offers others is refused
 	AcceptUnknownALPN      bool          // accept a client that only offers other protocols, as if it offered none
 

@@ -46,6 +46,7 @@ func Open(name string, o Options, tickets *Tickets, log *slog.Logger) (*Store, e
 		if o.Challenge != nil && isChallenge(hello) {
 			return challengeConfig(hello, o.Challenge)
 		}
+		o.orderCurves(hello)
 		config := s.current.Load().configFor(hello)
 		if o.AcceptUnknownALPN && o.offersOnlyUnknownALPN(hello.SupportedProtos) {
 			config = config.Clone()
