@@ -28,6 +28,9 @@ func Remedy(err error) string {
 	if listed, ok := errors.AsType[*suiteListError](err); ok {
 		return listed.remedy(Remedy(listed.error)) // tls.cipher_suites may change the advice.
 	}
+	if key, ok := errors.AsType[*keyTypeError](err); ok {
+		return key.remedy()
+	}
 	if remedy := remedyForCertificates(err); remedy != "" {
 		return remedy
 	}
@@ -137,6 +140,8 @@ var remedies = []struct {
 	{tlserror.SignedWithSHA1, remedySHA1},
 	{tlserror.SignedWithECDSASHA1, remedySHA1},
 	{tlserror.SignedWithMD5, "Go does not support MD5: issue the certificate again"},
+	{tlserror.MappedIPv4Address,
+		"Go rejects a certificate that has an address such as ::ffff:10.0.0.7: issue the certificate again with the plain IPv4 address, or without it"},
 	{tlserror.NegativeSerial, "tls.legacy accepts it"},
 	{tlserror.OnlyCommonName, "set tls.server_name to the certificate's common name to accept it"},
 	{tlserror.NoSignatureAlgorithms, remedySignature},

@@ -3,6 +3,7 @@ package certs
 import (
 	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/mldsa"
 	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
@@ -114,6 +115,8 @@ func keyType(public any) string {
 		return fmt.Sprintf("RSA %d", key.N.BitLen())
 	case ed25519.PublicKey:
 		return "Ed25519"
+	case *mldsa.PublicKey:
+		return key.Parameters().String()
 	default:
 		return fmt.Sprintf("%T", public)
 	}

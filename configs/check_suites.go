@@ -17,7 +17,7 @@ func (c *checker) checkSuitesFitKeys(t *TLS, path string) {
 	if !usesSuites || slices.ContainsFunc([]string{at, path + ".min_version", path + ".certificates", path + ".acme"}, c.failedWithin) {
 		return
 	}
-	keys := keyAlgorithms(t)
+	keys := slices.DeleteFunc(keyAlgorithms(t), isMLDSA) // No suite works with ML-DSA, which needs TLS 1.3.
 	fitsAKey := func(suite uint16) bool { return slices.Contains(keys, suiteAlgorithm(suite)) }
 	if len(keys) == 0 || slices.ContainsFunc(certs.CipherSuites(t.CipherSuites...), fitsAKey) {
 		return
@@ -28,23 +28,37 @@ func (c *checker) checkSuitesFitKeys(t *TLS, path string) {
 		keys[0])
 }
 
-// keyAlgorithms returns, for each certificate of a listener, the algorithm that a cipher suite must have: RSA or ECDSA. The suites for
-// ECDSA also serve Ed25519 keys (RFC 8422 section 2.1).
+// checkOnlyMLDSA warns if all certificates of a listener have post-quantum keys, which few clients support.
+func (c *checker) checkOnlyMLDSA(t *TLS, path string) {
+	at, keys := path+".certificates", keyAlgorithms(t)
+	if len(keys) > 0 && len(slices.DeleteFunc(keys, isMLDSA)) == 0 && !c.failedWithin(at) {
+		c.warnf(at, "has only ML-DSA keys, so a client needs TLS 1.3 and ML-DSA, which most devices lack: "+
+			"add an ECDSA or RSA certificate for the same names")
+	}
+}
+
+func isMLDSA(key x509.PublicKeyAlgorithm) bool { return key == x509.MLDSA }
+
+// keyAlgorithms returns the algorithm of each certificate of a listener: RSA, ECDSA or ML-DSA. Ed25519 counts as ECDSA, because the same
+// cipher suites serve both (RFC 8422 section 2.1).
 func keyAlgorithms(t *TLS) (algorithms []x509.PublicKeyAlgorithm) {
-	add := func(isRSA bool) {
-		if isRSA {
-			algorithms = append(algorithms, x509.RSA)
-		} else {
-			algorithms = append(algorithms, x509.ECDSA)
+	add := func(key x509.PublicKeyAlgorithm) {
+		if key != x509.RSA && key != x509.MLDSA {
+			key = x509.ECDSA
 		}
+		algorithms = append(algorithms, key)
 	}
 	for _, certificate := range t.Certificates {
 		if chain, _ := certs.ReadCertificates(certificate.CertFile); len(chain) > 0 { // An error is reported at cert_file.
-			add(chain[0].PublicKeyAlgorithm == x509.RSA)
+			add(chain[0].PublicKeyAlgorithm)
 		}
 	}
-	if t.ACME != nil {
-		add(strings.HasPrefix(t.ACME.KeyType, "rsa"))
+	switch {
+	case t.ACME == nil:
+	case strings.HasPrefix(t.ACME.KeyType, "rsa"):
+		add(x509.RSA)
+	default:
+		add(x509.ECDSA)
 	}
 	return algorithms
 }

@@ -61,7 +61,9 @@ func (s *setup) handshake() error {
 		// Keep what the failed handshake has revealed, for the logs.
 		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, nil, &s.listener.sharedTLS)
 		if failed, ok := errors.AsType[*relay.HandshakeError](err); ok && settings.Certificates != nil {
-			err = settings.Certificates.WithSuiteList(err, failed.Hello, state.Version) // May add advice.
+			// Both calls only add advice.
+			err = certs.WithKeyType(err, failed.Hello, state.Version, failed.Chain)
+			err = settings.Certificates.WithSuiteList(err, failed.Hello, state.Version)
 		}
 		return &refusal{reason: why, status: 400, err: explainHandshake(err), commonName: rejectedName(state, err)}
 	}

@@ -33,6 +33,7 @@ const (
 	ClientProtocolsUnknown   Phrase = "unsupported application protocols"
 	NoApplicationProtocol    Phrase = "tls: no application protocol"
 	NoClientCertificate      Phrase = "client didn't provide a certificate"
+	MLDSANeedsTLS13          Phrase = "ML-DSA certificates require TLS 1.3"
 	NoSignatureAlgorithms    Phrase = "missing signature_algorithms from TLS 1.2 peer"
 	NoCommonSignatureSchemes Phrase = "peer doesn't support any of the certificate's signature algorithms"
 )
@@ -49,6 +50,7 @@ const (
 	SignedWithSHA1         Phrase = "insecure algorithm SHA1"
 	SignedWithECDSASHA1    Phrase = "insecure algorithm ECDSA-SHA1"
 	SignedWithMD5          Phrase = "insecure algorithm MD5"
+	MappedIPv4Address      Phrase = "IPv4-mapped IPv6 address" // In an alternative name, or in a CA's name constraints.
 	NegativeSerial         Phrase = "negative serial number"
 	OnlyCommonName         Phrase = "relies on legacy Common Name"
 	UnparsableKey          Phrase = "failed to parse private key"
