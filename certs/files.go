@@ -70,6 +70,12 @@ func ReadKey(name string) error {
 	return err
 }
 
+// HasKey reports whether a file can be read and has a PEM block with a private key, even one that is encrypted or damaged.
+func HasKey(name string) bool {
+	f, err := readFile(name)
+	return err == nil && bytes.Contains(f.data, []byte("PRIVATE KEY"))
+}
+
 // privateKey returns the first key of the file.
 func (f file) privateKey() (*pem.Block, error) {
 	if err := f.checkBinaryFormat(privateKey); err != nil {

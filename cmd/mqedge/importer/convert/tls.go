@@ -34,6 +34,9 @@ type OpenSSL struct {
 	NoTickets  Setting // Any text turns session tickets off.
 	DHE        bool    // The program has parameters for Diffie-Hellman, without which it skips those suites.
 
+	// ClientOrder means that in TLS 1.2 the client's order of preference decides, and not the order of Groups.
+	ClientOrder bool
+
 	MaxRecord int64 // 0 means no limit.
 	Pairs     Place // The line that names the certificate/key pairs.
 }
@@ -52,6 +55,7 @@ func (d *Draft) ApplyOpenSSL(o OpenSSL, t *configs.TLS, comments map[string]stri
 	}
 	if o.Groups.Text != "" {
 		d.applyGroups(o.Groups, t)
+		d.orderGroups(o, t)
 	}
 	if o.Signatures.Text != "" {
 		d.Looser(o.Signatures.At, "mqedge cannot restrict signature algorithms, so clients that support only other ones are accepted")
@@ -169,32 +173,6 @@ func (d *Draft) noteTLS13Suites(s Setting) {
 	}
 	if strings.Contains(s.Text, "_CCM_") {
 		d.Stricter(s.At, "mqedge does not support AES-CCM, so devices that support nothing else are refused")
-	}
-}
-
-func (d *Draft) applyGroups(s Setting, t *configs.TLS) {
-	known := map[string]string{
-		"x25519": "x25519", "prime256v1": "secp256r1", "secp256r1": "secp256r1", "p-256": "secp256r1",
-		"secp384r1": "secp384r1", "p-384": "secp384r1", "secp521r1": "secp521r1", "p-521": "secp521r1",
-		"x25519mlkem768": "X25519MLKEM768", "secp256r1mlkem768": "SecP256r1MLKEM768", "secp384r1mlkem1024": "SecP384r1MLKEM1024",
-	}
-	var lacking []string
-	for name := range strings.FieldsFuncSeq(s.Text, func(r rune) bool { return r == ':' || r == '/' }) {
-		switch curve := known[strings.ToLower(strings.TrimLeft(name, "?*"))]; { // The marks say that a group is optional or preferred.
-		case name == "auto" || name == "DEFAULT":
-			t.Curves = nil
-			return
-		case curve == "":
-			lacking = append(lacking, Quote(name))
-		case !slices.Contains(t.Curves, curve):
-			t.Curves = append(t.Curves, curve)
-		}
-	}
-	if lacking != nil {
-		d.Stricter(s.At, "mqedge does not support %s, so devices that support no other group are refused", strings.Join(lacking, ", "))
-	}
-	if t.Curves == nil {
-		d.Looser(s.At, "mqedge supports none of these groups, so it accepts its default ones")
 	}
 }
 

@@ -204,9 +204,9 @@ func (t keywordTable) addParameters() {
 	t.add("bind", guard, 0, "", "ssl, accept-proxy, v6only, no-sslv3, no-tlsv10, no-tlsv11, no-tlsv12, no-tlsv13, force-tlsv10, force-tlsv11, force-tlsv12, force-tlsv13")
 	t.add("bind", guard, 1, "", "ca-file, crl-file, verify, ssl-min-ver, ssl-max-ver, ciphers, ciphersuites, curves, ecdhe, sigalgs, client-sigalgs")
 	t.add("bind", setting, 1, "", "crt, default-crt, crt-list, alpn, maxconn, tcp-ut")
-	t.add("bind", setting, 0, "", "tls-tickets, no-tls-tickets")
+	t.add("bind", setting, 0, "", "tls-tickets, no-tls-tickets, prefer-client-ciphers")
 	t.add("bind", setting, 0, "", "transparent")
-	t.add("bind", harmless, 0, "", "v4v6, defer-accept, tfo, quic-force-retry, prefer-client-ciphers, no-ca-names, no-alpn, no-strict-sni")
+	t.add("bind", harmless, 0, "", "v4v6, defer-accept, tfo, quic-force-retry, no-ca-names, no-alpn, no-strict-sni")
 	t.add("bind", harmless, 1, "", `backlog, name, nice, id, idle-ping, process, thread, shards, user, group, mode, uid, gid, level, proto, severity-output, guid-prefix,
 		expose-fd, nbconn, label, ca-sign-pass, quic-cc-algo, quic-socket, ktls`)
 	t.add("bind", noticeable, 1, noTuning, "mss")

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/configs"
 )
@@ -178,10 +179,10 @@ func keyPair(file string) configs.Certificate {
 	c := configs.DefaultCertificate()
 	c.CertFile = file
 	c.KeyFile = file
+	if certs.HasKey(file) {
+		return c
+	}
 	for _, keyFile := range []string{file + ".key", strings.TrimSuffix(file, filepath.Ext(file)) + ".key"} {
-		if data, err := os.ReadFile(file); err == nil && strings.Contains(string(data), "PRIVATE KEY") {
-			break
-		}
 		if _, err := os.Stat(keyFile); err == nil {
 			c.KeyFile = keyFile
 			break
@@ -292,6 +293,8 @@ func (im *importer) openSSL(from *line, words []parameter) convert.OpenSSL {
 			*settings[w.name] = value
 		case w.name == "ecdhe": // curves takes precedence.
 			o.Groups = cmp.Or(o.Groups, value)
+		case w.name == "prefer-client-ciphers":
+			o.ClientOrder = true
 		case w.name == "no-tls-tickets":
 			o.NoTickets = convert.Setting{Text: w.name, At: from.place()}
 		case w.name == "tls-tickets":

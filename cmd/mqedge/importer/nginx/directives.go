@@ -98,7 +98,7 @@ func directives() []row {
 
 		// TLS.
 		{automatic, inServers, "ssl_prefer_server_ciphers", "mqedge chooses among the allowed cipher suites " +
-			"itself: nothing to set"},
+			"itself, and in TLS 1.2 follows the order of tls.curves, if that is set: nothing to set"},
 		{automatic, inServers, "ssl_session_cache ssl_session_timeout", "mqedge resumes TLS sessions only with tickets, whose keys rotate " +
 			"automatically: nothing to set"},
 		{harmless, inServers, "ssl_session_ticket_key", "mqedge cannot use nginx's key files, so ticket keys are kept in memory; set " +

@@ -127,6 +127,7 @@ func (im *importer) openSSL(s *directive) convert.OpenSSL {
 	o := convert.OpenSSL{
 		Ciphers: cmp.Or(setting("ssl_ciphers"), ciphers), Groups: setting("ssl_ecdh_curve"),
 		DHE: s.inherited("ssl_dhparam") != nil, Pairs: certificatePlace,
+		ClientOrder: !im.flagOn(s, "ssl_prefer_server_ciphers", false),
 	}
 	if !im.flagOn(s, "ssl_session_tickets", true) {
 		o.NoTickets = setting("ssl_session_tickets")
@@ -210,8 +211,8 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 		}
 	}
 	if depth := im.soleDirective(s, "ssl_verify_depth"); depth != nil {
-		im.noteLost(depth, "ssl_verify_depth",
-			"mqedge does not limit the length of a certificate chain, but it verifies every certificate in the chain")
+		im.noteLooser(depth, "mqedge verifies every certificate in a chain, but does not limit the chain's length, "+
+			"so it also accepts clients with more intermediate CAs")
 	}
 	return ""
 }
