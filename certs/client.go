@@ -121,28 +121,29 @@ func (s *ClientStore) pair() KeyPair {
 }
 
 // load reads all files. It starts an empty session cache, because a resumed session would still use the old certificate.
-func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
+func (s *ClientStore) load(log *slog.Logger, inUse []presentedChain) (*clientMaterial, []presentedChain, error) {
 	m := &clientMaterial{sessions: tls.NewLRUClientSessionCache(clientSessions)}
 	const noExpiryGrace = 0
+	var chains []presentedChain
 	var err error
 	if s.options.CAFile != "" {
 		if m.cas, err = loadAuthorities(s.options.Files, s.options.CAFile); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		m.caExpiries = CAExpiries(s.options.CAFile, m.cas.certs, noExpiryGrace, forEndpoints)
 	}
 	if s.options.CertFile != "" || s.options.KeyFile != "" {
-		if m.cert, err = s.pair().loadForHandshakes(log); err != nil {
-			return nil, err
+		if m.chain, err = s.pair().loadChain(log, inUse, forEndpoints); err != nil {
+			return nil, nil, err
 		}
-		m.chain = newPresentedChain(s.pair(), m.cert, forEndpoints)
+		m.cert, chains = m.chain.cert, []presentedChain{m.chain}
 		s.warnIfLacksClientAuth(m.cert, log)
 	}
 	m.policy = &endpointCertPolicy{legacy: s.options.Legacy, commonName: s.options.ServerName != ""}
 	if (m.policy.legacy || m.policy.commonName) && !fips140.Enabled() { // mqedge's own verifier does not enforce the FIPS restrictions.
 		m.policy.verifier = newVerifier(m.cas, x509.ExtKeyUsageServerAuth, m.policy.legacy, noExpiryGrace)
 	}
-	return m, nil
+	return m, chains, nil
 }
 
 // warnIfLacksClientAuth checks a renewed certificate. It skips the first load, for which the check of the configuration has already warned.

@@ -4,7 +4,8 @@
 //
 // A store loads all of its files together, and returns a configuration that crypto/tls may use indefinitely. While [Store.Run] runs, the
 // store loads all files again when any file changes, and new handshakes use the new files. If the new files cannot be loaded, the previous
-// files stay in use. An open connection keeps its [Chains], so that [Store.Revoked] can check the connection against later CRLs.
+// files stay in use. A valid certificate also stays in use while its file has one that is expired or not yet valid. An open
+// connection keeps its [Chains], so that [Store.Revoked] can check the connection against later CRLs.
 //
 // # Files
 //

@@ -118,7 +118,7 @@ func TestATornStateKeepsTheOldCertificateUntilTheKeyFollows(t *testing.T) {
 		if status.Certificates[0].Serial != serialOf(t, after) || status.Error != "" || !status.ErrorSince.IsZero() || status.LoadedAt.Equal(loadedAt) {
 			t.Errorf("whole: %+v", status)
 		}
-		if count(&log, "ERROR") != 1 || count(&log, "INFO") != 1 || !strings.Contains(log.String(), "valid again") {
+		if count(&log, "ERROR") != 1 || count(&log, "INFO") != 2 || !strings.Contains(log.String(), "valid again") {
 			t.Errorf("log: %s", log.String())
 		}
 	})

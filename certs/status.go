@@ -24,7 +24,8 @@ type Status struct {
 	// Expiries lists when the chains, CAs and CRLs in use expire, soon or not. [Expiries.Relevant] selects them.
 	Expiries []Expiry `json:"-"`
 
-	// Error is set while the changed files cannot be loaded, and says why. The previous files stay in use.
+	// Error is set while the changed files cannot be loaded, or have a certificate that is not valid now, and says why. The previous files,
+	// or the previous certificate, stay in use.
 	Error      string    `json:"error"`
 	ErrorSince time.Time `json:"error_since,omitzero"`
 }
@@ -70,6 +71,8 @@ type presentedChain struct {
 	cert     *tls.Certificate
 	leaf     CertificateStatus
 	expiries Expiries
+	interim  string   // From [KeyPair].
+	withheld Expiries // The dates of the chain that is now in the file, if this chain stays in use because of them. Otherwise nil.
 }
 
 func (s *Status) addChain(chain presentedChain, now time.Time) {
@@ -96,7 +99,7 @@ func newPresentedChain(pair KeyPair, cert *tls.Certificate, isForEndpoints bool)
 		NotAfter:  cert.Leaf.NotAfter,
 		KeyType:   keyType(cert.Leaf.PublicKey),
 	}
-	return presentedChain{cert, leaf, ChainExpiries(pair.CertFile, chain, isForEndpoints)}
+	return presentedChain{cert: cert, leaf: leaf, expiries: ChainExpiries(pair.CertFile, chain, isForEndpoints), interim: pair.Interim}
 }
 
 func allNames(leaf *x509.Certificate) []string {

@@ -123,9 +123,14 @@ func (s *Store) AsksForCertificate() bool { return s.options.ClientAuth != None 
 // UpdateTicketKeys applies changed ticket keys without waiting for Run.
 func (s *Store) UpdateTicketKeys() { s.refreshTicketKeys(time.Now()) }
 
-// Replace is called when a reload replaces previous, which may be nil, with s. It only warns if a CA has lost its CRL.
+// Replace is called when a reload replaces previous, which may be nil, with s. It only logs the certificates that have changed, and
+// warns if a CA has lost its CRL.
 func (s *Store) Replace(previous *Store) {
-	if previous == nil || s.options.ClientCRLFile == "" {
+	if previous == nil {
+		return
+	}
+	logRenewals(s.log, s.name, previous.current.Load().chains, s.current.Load().chains)
+	if s.options.ClientCRLFile == "" {
 		return
 	}
 	if issuer, lost := s.current.Load().missingCRL(previous.current.Load()); lost {
@@ -167,7 +172,7 @@ func (m *material) configFor(hello *tls.ClientHelloInfo) *tls.Config {
 	return m.config
 }
 
-func (s *Store) load(log *slog.Logger) (*material, error) {
+func (s *Store) load(log *slog.Logger, inUse []presentedChain) (*material, []presentedChain, error) {
 	o := s.options
 	m := &material{tickets: s.tickets, config: &tls.Config{
 		MinVersion: cmp.Or(o.MinVersion, tls.VersionTLS12),
@@ -184,15 +189,15 @@ func (s *Store) load(log *slog.Logger) (*material, error) {
 	case o.Legacy:
 		m.config.CipherSuites = CipherSuites(DefaultSuites, LegacySuites)
 	}
-	if err := m.loadCertificates(s.loadablePairs(o.Certificates), log); err != nil { // ACME may not have issued some yet.
-		return nil, err
+	if err := m.loadCertificates(s.loadablePairs(o.Certificates), inUse, log); err != nil { // ACME may not have issued some yet.
+		return nil, nil, err
 	}
 	if err := m.loadClientPolicy(o); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if s.reloader != nil { // nothing is in use yet while Open runs
 		if issuer, lost := m.missingCRL(s.current.Load()); lost {
-			return nil, fmt.Errorf("%s no longer contains the CRL of %s, so revoked certificates would be accepted: restore the CRL, or reload mqedge if this is intended",
+			return nil, nil, fmt.Errorf("%s no longer contains the CRL of %s, so revoked certificates would be accepted: restore the CRL, or reload mqedge if this is intended",
 				o.ClientCRLFile, issuer)
 		}
 	}
@@ -203,23 +208,23 @@ func (s *Store) load(log *slog.Logger) (*material, error) {
 	if o.TicketKeysFile != "" {
 		fileSecrets, err := loadSecrets(o.TicketKeysFile)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		m.tickets = fileSecrets
 	}
 	m.setTicketKeys(m.tickets.at(time.Now()))
-	return m, nil
+	return m, m.chains, nil
 }
 
-func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
+func (m *material) loadCertificates(pairs []KeyPair, inUse []presentedChain, log *slog.Logger) error {
 	all := make([]*tls.Certificate, len(pairs))
 	for i, pair := range pairs {
-		cert, err := pair.loadForHandshakes(log)
+		chain, err := pair.loadChain(log, inUse, forClients)
 		if err != nil {
 			return err
 		}
-		all[i] = cert
-		m.chains = append(m.chains, newPresentedChain(pair, cert, forClients))
+		all[i] = chain.cert
+		m.chains = append(m.chains, chain)
 	}
 	if len(all) == 0 {
 		m.config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, ErrNoCertificate }

@@ -59,6 +59,7 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"a drained endpoint that was stopped": {func(p parts) { p.a.Drained, p.a.Up = true, false }, "", false},
 		"all endpoints drained":               {func(p parts) { p.a.Drained, p.b.Drained = true, true }, "no_endpoint", false},
 		"all endpoints full":                  {func(p parts) { p.a.MaxConnections, p.b.Drained = 500, true }, "no_endpoint near_limit", false},
+		"a withheld automatic certificate":    {func(p parts) { p.Certificates = automatic(time.Now()); p.Certificates[0].ACME.Error = "" }, "file_unusable", false},
 		"a removed endpoint":                  {func(p parts) { p.a.Absent, p.a.Up = "removed", false }, "", false},
 		"an unready pod":                      {func(p parts) { p.a.Absent, p.a.Failing = "pod is not serving", true }, "endpoint_down", false},
 		"endpoints that nothing has reached":  {func(p parts) { p.a.Contact.NeverReached, p.b.Contact.NeverReached = true, true }, "", false},

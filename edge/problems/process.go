@@ -141,8 +141,8 @@ func (f *finder) checkCertificates() {
 			continue
 		}
 		subject := "certificate " + c.CertFile
-		fromFiles := c.ACME == nil
 		wasIssued := !c.NotAfter.IsZero()
+		fromFiles := c.ACME == nil || wasIssued && c.ACME.Error == "" // The error comes from loading files, and not from an order.
 		switch {
 		case fromFiles:
 			f.add(problem.FileUnusable, subject, "the changed TLS files of %s cannot be used, so the previous ones stay in use: %s", strings.Join(c.Listeners, ", "), c.Error)

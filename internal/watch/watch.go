@@ -82,6 +82,9 @@ func (w *Watcher) Refresh(load func() error) error {
 	return err
 }
 
+// Forget makes [Watcher.Run] load the files again, as if they had changed. While Run runs, only [Options].Tick may call it.
+func (w *Watcher) Forget() { w.atLastLoad = nil }
+
 // Run polls the files until ctx ends. It loads them when they have changed, and retries after a failure. A changed file may be half
 // written, so Run normally waits until two polls in a row find the same state.
 func (w *Watcher) Run(ctx context.Context, o Options) {
