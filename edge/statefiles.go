@@ -4,12 +4,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/statedir"
+	"github.com/mqedge/mqedge/internal/keyfile"
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 // useStateDirectory decides which files keep the commands, gossip's endpoints and the hooks across a restart.
@@ -57,7 +58,7 @@ func stateSettings(c *configs.Config) statedir.Settings {
 // clusterOf returns a hash of the settings that decide which members this process gossips with. If they change, the remembered endpoints
 // may be those of a cluster that must no longer get this edge's devices.
 func clusterOf(c *configs.Gossip) string {
-	keys, _ := os.ReadFile(c.KeyFile) // The gossip node reports a file that cannot be read.
+	keys, _ := textfile.ReadAtMost(c.KeyFile, keyfile.MaxGossipFileSize) // The gossip node reports a file that cannot be read.
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %v %q", c.Label, slices.Sorted(slices.Values(c.Join)), c.Allow, keys))
 	return fmt.Sprintf("%x", sum[:8])
 }
