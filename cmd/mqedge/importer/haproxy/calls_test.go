@@ -56,3 +56,20 @@ func TestHookServersThatAreLeftOutFailTheImport(t *testing.T) {
 		t.Errorf("lost: %v; notes: %v", result.LostBrokers, result.Notes)
 	}
 }
+
+func TestABackendOfAHookFrontendAndAnotherBecomesTwoUpstreams(t *testing.T) {
+	const (
+		api   = "frontend api\n bind :9100 proto h2\n default_backend workers\n"
+		hooks = "frontend exhook\n bind :9000 proto h2\n default_backend workers\n"
+	)
+	for _, frontends := range []string{api + hooks, hooks + api} {
+		text := "defaults\n mode http\n" + frontends + "backend workers\n server a 10.0.0.1:5001 proto h2\n"
+		config := must.Value(importText(t, text, convert.Options{}))(t).Config
+		for _, l := range config.Listeners {
+			if got, want := config.Upstreams[l.Upstream].ExHook != nil, l.Bind[0] == "0.0.0.0:9000"; got != want {
+				t.Errorf("the upstream for %s has exhook: %t, want %t, for\n%s", l.Bind[0], got, want, text)
+			}
+		}
+		wantImport(t, text, "exhook: {} for port 9000", "!for port 9100")
+	}
+}

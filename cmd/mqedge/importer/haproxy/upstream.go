@@ -57,7 +57,7 @@ func (im *importer) importUpstream(b *section, l *configs.Listener, traffic traf
 		comments[".response_timeout"] = im.Origin(line.at)
 	}
 	if l.Protocol == "grpc" {
-		im.setGRPCOptions(b, &u, traffic)
+		im.setGRPCOptions(b, &u, traffic, convert.Ports(l.Bind)[0])
 	}
 	im.balance(b, l, &u)
 	im.health(b, servers, l, &u)
@@ -65,7 +65,7 @@ func (im *importer) importUpstream(b *section, l *configs.Listener, traffic traf
 	// Different keys can give identical upstreams, so reuse an earlier one. The pointers are cleared, because %+v would print their addresses.
 	plain := u
 	plain.TLS, plain.ExHook, plain.DNS = nil, nil, nil
-	content := fmt.Sprintf("%p %+v %+v %+v %v %v", b, plain, u.TLS, u.DNS, l.Protocol == "grpc", l.Protocol == "http")
+	content := fmt.Sprintf("%p %+v %+v %+v %+v %v %v", b, plain, u.TLS, u.ExHook, u.DNS, l.Protocol == "grpc", l.Protocol == "http")
 	if name, ok := im.upstreamByContent[content]; ok {
 		return name
 	}
@@ -199,15 +199,16 @@ func (im *importer) upstreamTimeouts(b *section, u *configs.Upstream, comments m
 	}
 }
 
-// setGRPCOptions sets what is specific to an upstream for gRPC.
-func (im *importer) setGRPCOptions(b *section, u *configs.Upstream, traffic trafficKind) {
+// setGRPCOptions sets what is specific to an upstream for gRPC. The note about hooks names the listener's port, because a backend that
+// also serves another frontend can become a second, generic upstream.
+func (im *importer) setGRPCOptions(b *section, u *configs.Upstream, traffic trafficKind, port int) {
 	timeout, timeoutLine := im.timeout(b, "server")
 	if traffic == hookTraffic {
 		x := configs.DefaultExHook()
 		x.Timeout = timeout
 		u.ExHook = &x
-		im.note(b.head, "imported with exhook: {}, because its names, rules or comments suggest EMQX's hooks; remove that key if this is "+
-			"another gRPC service")
+		im.note(b.head, "imported with exhook: {} for port %d, because its names, rules or comments suggest EMQX's hooks; remove that "+
+			"key if this is another gRPC service", port)
 		return
 	}
 	im.note(b.head, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
