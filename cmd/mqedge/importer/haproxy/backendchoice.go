@@ -216,6 +216,9 @@ func (choice backendChoice) prepend(c clientSet, b *section) (result backendChoi
 		}
 		return choice, ""
 	}
+	if exceptsAll := slices.ContainsFunc(c.routes, convert.Unconditional); exceptsAll {
+		return choice, ""
+	}
 	// Routes cannot negate. So b becomes the catchAll, and the former choice is narrowed to the excepted clients.
 	if choice.catchAll == nil {
 		return choice, "a negated condition"

@@ -9,6 +9,20 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
+// onlyCalls is the note about a backend whose servers speak HTTP/2. The file does not show whether they are gRPC servers or a web site.
+const onlyCalls = "If %s serves a web site, its requests are refused, because mqedge sends only gRPC calls over HTTP/2: " +
+	"let its servers accept HTTP/1.1, remove h2 from their lines, and import again"
+
+// noteBackendsWithoutCalls adds a note for each backend with HTTP/2 that the routes of a frontend for gRPC never choose. The rules are
+// evaluated for gRPC calls, so a test of the content type leaves no route to the backend for all other requests.
+func (im *importer) noteBackendsWithoutCalls(f *section) {
+	for _, b := range im.usableBackends(f) {
+		if im.isGRPCBackend(b) && !f.chosenBackends[b] {
+			im.noteStricter(f.head, "no imported route leads to backend %s. "+onlyCalls, convert.Quote(b.name), "it")
+		}
+	}
+}
+
 // sharesWithGRPC reports whether a frontend has backends both for gRPC and for other requests, and mqedge can serve both.
 func (im *importer) sharesWithGRPC(f *section) bool {
 	if !im.readsHTTP(f) {

@@ -73,3 +73,21 @@ func TestABackendOfAHookFrontendAndAnotherBecomesTwoUpstreams(t *testing.T) {
 		wantImport(t, text, "exhook: {} for port 9000", "!for port 9100")
 	}
 }
+
+func TestAWebSiteWithHTTP2BesideGRPCIsReportedAsLost(t *testing.T) {
+	const (
+		isCall   = "{ req.hdr(content-type) -m beg application/grpc }"
+		noRoute  = "stricter than before: no imported route leads to backend portal"
+		backends = "\nbackend portal\n server a 10.0.0.1:8081 proto h2\nbackend calls\n server a 10.0.0.1:5001 proto h2\n" +
+			"backend site\n server a 10.0.0.1:80\n"
+	)
+	for rules, want := range map[string]string{
+		"use_backend calls if " + isCall + "\n default_backend portal":                                         noRoute,
+		"use_backend portal unless " + isCall + "\n default_backend calls":                                     noRoute,
+		"use_backend calls if " + isCall + "\n use_backend portal if { path_beg /app }\n default_backend site": noRoute,
+		"use_backend portal if { hdr(upgrade) -i websocket }\n default_backend calls":                          noRoute,
+		"use_backend calls if { path_beg /shop. }\n default_backend portal":                                    "If portal serves a web site",
+	} {
+		wantImport(t, "defaults\n mode http\nfrontend f\n bind :8080\n "+rules+backends, want, "!leads to backend calls")
+	}
+}

@@ -217,6 +217,9 @@ func (im *importer) importFrontend(f *section) {
 		defaultServerPort := cmp.Or(group[0].settings.port, ports[0]) // settings.port is 0 without splitByPort.
 		im.importListener(f, b, group, traffic, defaultServerPort)
 	}
+	if hasRoutes := len(f.chosenBackends) > 0; hasRoutes && traffic != streamTraffic {
+		im.noteBackendsWithoutCalls(f)
+	}
 }
 
 func portsOf(binds []bind) []int {

@@ -77,6 +77,9 @@ func (im *importer) addHTTPUpstream(r webRoute, l *configs.Listener) string {
 	if l.Protocol == "http" {
 		u.ResponseTimeout = im.orDefault(location, "proxy_read_timeout", time.Minute, ".response_timeout", comments)
 	}
+	if version := location.inherited("proxy_http_version"); version != nil && version[0].is("2") {
+		im.noteStricter(version[0], "mqedge sends only gRPC calls over HTTP/2, so the endpoints must also accept HTTP/1.1")
+	}
 	u.Tries = im.tries(location, "proxy_next_upstream", comments)
 	u.SourceAddresses = im.source(location, "proxy_bind")
 	u.TCP.KeepAlive = im.probes(location, "proxy_socket_keepalive", u.TCP.KeepAlive)

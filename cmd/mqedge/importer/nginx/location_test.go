@@ -45,3 +45,8 @@ func TestAStrippedPrefixLosesOnlyThePathsThatContinueItsSegment(t *testing.T) {
 	wantImport(t, "server { listen 80; location /mqtt { proxy_pass http://10.0.0.1:9001/;"+upgrade+" } }",
 		"routes: - {path: /mqtt, upstream: ", "paths such as /mqttx, which the original turns into /x, are refused", "!add_path:")
 }
+
+func TestAWebSiteWithHTTP2GetsANote(t *testing.T) {
+	wantImport(t, proxyingSite("proxy_http_version 2;"), "stricter than before: mqedge sends only gRPC calls over HTTP/2")
+	wantImport(t, proxyingSite("proxy_http_version 1.1;"), "!HTTP/2")
+}
