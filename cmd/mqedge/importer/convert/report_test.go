@@ -50,6 +50,25 @@ upstreams: {mqtt: {endpoints: ["emqx:1883"]}, ws: {endpoints: ["emqx:8083"]}, da
 	}
 }
 
+func TestTheAddressOfGRPCCallersIsExplainedOnce(t *testing.T) {
+	for listener, want := range map[string]int{
+		"protocol: grpc, upstream: up":                             1,
+		"protocol: auto, routes: [{protocol: grpc, upstream: up}]": 1,
+		"protocol: http, upstream: up":                             0,
+		"protocol: tcp, upstream: up":                              0,
+	} {
+		config, problems := configs.Parse("mqedge.yaml", fmt.Appendf(nil, `
+listeners: {one: {bind: "127.0.0.1:81", %s}, two: {bind: "127.0.0.1:82", %[1]s}}
+upstreams: {up: {endpoints: ["app:5001"]}}
+`, listener))
+		must.Succeed(t, problems.Err())
+		said := strings.Join((&Result{Config: *config}).Messages(false), "\n")
+		if got := strings.Count(said, "removes X-Forwarded-For"); got != want {
+			t.Errorf("with {%s}, the removal is named %d times, want %d: %s", listener, got, want, said)
+		}
+	}
+}
+
 func TestTheNoteAboutWeakSuitesPointsToASectionWithTheSteps(t *testing.T) {
 	link := regexp.MustCompile(`^"(.+)" in (.+)$`).FindStringSubmatch(weakSuitesGuide)
 	page, err := os.ReadFile("../../../../" + link[2])
