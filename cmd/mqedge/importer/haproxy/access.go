@@ -75,7 +75,7 @@ func (r *ruleReader) useBackendRefusals(f *section) ruleList {
 		if _, isMap := r.importer.readMap(l); isMap {
 			break // HAProxy tries no rule after an unconditional map.
 		}
-		if isComputedName := strings.Contains(l.arg(1), "%["); isComputedName {
+		if l.computesBackend() {
 			continue // applyMap reports this line.
 		}
 		r.noteIfRefused(l, l.arg(1))

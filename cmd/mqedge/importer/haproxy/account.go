@@ -36,7 +36,12 @@ func (im *importer) recordOriginal(frontend *section) {
 	}
 	o.Scope = append(o.Scope, im.globalSpans...)
 	// Guess the brokers from the evidence: ports, names and rules.
-	backends, frontendEvidence := im.usableBackends(frontend), ruleEvidence(frontend)
+	lostRules := frontend.refusedComputed
+	if frontend.skipped {
+		lostRules = im.computedRules(frontend)
+	}
+	lostBackends := im.possibleBackends(lostRules)
+	backends, frontendEvidence := append(im.usableBackends(frontend), lostBackends...), ruleEvidence(frontend)
 	brokers := slicesx.Filter(backends, func(b *section) bool {
 		evidence := im.backendEvidence(b)
 		evidence.Front = bindPorts // The ports that clients connect to.
@@ -52,18 +57,22 @@ func (im *importer) recordOriginal(frontend *section) {
 	hasRoute := func(b *section) bool { return frontend.chosenBackends[b] }
 	unrouted := slices.DeleteFunc(slices.Clone(brokers), hasRoute)
 	noBrokerHasRoute := len(unrouted) == len(brokers) // Also true without brokers, so the two suspected cases below count as lost.
-	lostBrokerRoute := noBrokerHasRoute || len(unrouted) > 0 && im.separatesMQTT(frontend)
+	isLost := func(b *section) bool { return slices.Contains(lostBackends, b) }
+	lostBrokerRoute := noBrokerHasRoute || slices.ContainsFunc(unrouted, isLost) || len(unrouted) > 0 && im.separatesMQTT(frontend)
 	var mayLoseWebSockets, mayHaveUnseenBroker bool
 	if frontend.skipped && !frontend.isStatisticsPage() { // Any WebSocket of a skipped frontend may carry MQTT.
 		mayLoseWebSockets = slices.ContainsFunc(backends, func(b *section) bool {
 			return (frontend.http() || b.http()) && !im.isGRPCBackend(b) && len(b.allLines("server"))+len(b.allLines("server-template")) > 0
 		})
 	}
-	if len(backends) == 0 && !frontend.http() { // Its backend may be in another file, or inside .if.
-		name := frontend.last("default_backend").arg(1)
-		namesUnknownBackend := name != "" && im.backends[name] == nil
-		portsMayBeMQTT := convert.Stream{Front: bindPorts}.Broker()
-		mayHaveUnseenBroker = (namesUnknownBackend || frontend.linesInsideIf != nil) && portsMayBeMQTT
+	mayHideBackend := im.namesUnknownBackend(frontend) || frontend.linesInsideIf != nil
+	if mayHideBackend && len(im.usableBackends(frontend)) == 0 {
+		evidence := frontendEvidence
+		evidence.Front, evidence.HTTP = bindPorts, frontend.http()
+		if evidence.HTTP { // For HTTP, only the endpoints' ports and names count, so those of the frontend stand in for them.
+			evidence.Behind, evidence.Names = bindPorts, []string{frontend.name}
+		}
+		mayHaveUnseenBroker = evidence.Broker()
 	}
 	o.Broker = len(brokers) > 0 || mayLoseWebSockets || mayHaveUnseenBroker
 
@@ -73,6 +82,31 @@ func (im *importer) recordOriginal(frontend *section) {
 	lostHookRoute := routesHookCalls && !slices.ContainsFunc(hooks, hasRoute)
 	o.Cut = o.Broker && lostBrokerRoute || lostHookRoute // Cut: the import has dropped essential routes.
 	im.Account(o)
+}
+
+// possibleBackends returns the backends with servers that some use_backend lines with a computed name may choose. Unless a line has a
+// readable map, only the text before its first % narrows them down.
+func (im *importer) possibleBackends(rules []*line) (found []*section) {
+	for _, l := range rules {
+		prefix, _, _ := strings.Cut(l.arg(1), "%")
+		_, isMap := im.readMap(l)
+		mapped := im.backendNames(l)
+		for name, b := range im.backends {
+			mayChoose := strings.HasPrefix(name, prefix) && (!isMap || slices.Contains(mapped, name))
+			if mayChoose && b.kind == "backend" && !b.isDisabledOrEmpty() {
+				found = append(found, b)
+			}
+		}
+	}
+	return found
+}
+
+// namesUnknownBackend reports whether a frontend chooses a backend that the files lack, or whose name the importer cannot compute.
+func (im *importer) namesUnknownBackend(f *section) bool {
+	isUnknown := func(l *line) bool {
+		return l != nil && slices.ContainsFunc(im.backendNames(l), func(name string) bool { return name != "" && im.backends[name] == nil })
+	}
+	return len(im.computedRules(f)) > 0 || slices.ContainsFunc(append(f.ownLines("use_backend"), f.last("default_backend")), isUnknown)
 }
 
 // span returns the positions of a section's first and last line, counted across all files.

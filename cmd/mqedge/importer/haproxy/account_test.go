@@ -38,6 +38,37 @@ func TestOnlyAFrontendThatLeadsToABrokerIsReportedAsLost(t *testing.T) {
 	}
 }
 
+func TestBrokersBehindAComputedOrUnknownBackendAreReportedAsLost(t *testing.T) {
+	const (
+		other    = "listen other; bind :2883; server a 10.0.0.1:1883; frontend f;"
+		backends = "; backend site_a; server a 10.0.0.2:8883; backend site_b; server a 10.0.0.3:8883; backend web_a; server a 10.0.0.4:443;" +
+			"backend ws_a; mode http; server a 10.0.0.2:8083; backend exhook_a; mode http; server a 10.0.0.5:9000 proto h2"
+		toB = "use_backend site_b if { req.ssl_sni b };"
+	)
+	byALPN := "use_backend %[req.ssl_alpn,map(" + fileWith(t, "mqtt site_a\n") + ")]"
+	for text, lost := range map[string]bool{
+		"bind :8883; use_backend site_%[req.ssl_sni,lower]":              true,
+		"bind :1883; use_backend elsewhere_%[src]":                       true,
+		"bind :1883; use_backend elsewhere_%fp":                          true,
+		"bind :1883; use_backend %[src,map_ip(missing.map)]":             true,
+		"bind :1883; use_backend in_another_file if { src 10.0.0.0/8 }":  true,
+		"bind :8080; use_backend site_%[req.ssl_sni]":                    true,
+		"bind :8883;" + toB + "use_backend site_%[req.ssl_sni]":          true,
+		"bind :8883;" + toB + byALPN:                                     true,
+		"bind :80; mode http; use_backend ws_%[hdr(host)]":               true,
+		"bind :8083; mode http; use_backend elsewhere_%[hdr(host)]":      true,
+		"bind :9000 proto h2; mode http; use_backend exhook_%[hdr(x-a)]": true,
+		"bind :5432; use_backend database_%[src]":                        false,
+		"bind :80; mode http; use_backend elsewhere_%[hdr(host)]":        false,
+		"bind :443;" + toB + "use_backend web_%[req.ssl_sni]":            false,
+	} {
+		result := must.Value(importText(t, strings.ReplaceAll(other+text+backends, ";", "\n"), convert.Options{}))(t)
+		if got := slices.Equal(result.LostBrokers, []string{"haproxy.cfg:4"}); got != lost {
+			t.Errorf("%s: lost = %v, want the frontend: %t; notes: %v", text, result.LostBrokers, lost, result.Notes)
+		}
+	}
+}
+
 func TestTheProtocolFollowsFromWhatRulesEvaluate(t *testing.T) {
 	const field = "req.payload(0,0),mqtt_field_value(connect,username)"
 	for text, want := range map[string]string{

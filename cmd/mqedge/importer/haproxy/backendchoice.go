@@ -2,7 +2,6 @@ package haproxy
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/configs"
@@ -47,7 +46,7 @@ func (im *importer) readBackendChoice(f *section, r ruleReader) backendChoice {
 	choice := fallback
 	for _, l := range slices.Backward(r.reachedBackendRules()) {
 		switch backend := im.backends[l.arg(1)]; {
-		case strings.Contains(l.arg(1), "%["):
+		case l.computesBackend():
 			choice = r.applyMap(l, choice, fallback)
 		case r.canUse(backend): // Otherwise an access rule from useBackendRefusals refuses the line's clients.
 			choice = r.useBackend(l, backend, choice)

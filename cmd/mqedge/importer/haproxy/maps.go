@@ -31,6 +31,9 @@ var mapUse = regexp.MustCompile(`^%\[([^\]]+?),map(?:_(str|ip))?\(([^,()]+)(?:,(
 const computedNote = "this backend name is computed for each connection, which the importer supports only as one lookup in a readable " +
 	"map of names or addresses, without a prefix, a suffix or a condition"
 
+// computesBackend reports whether the backend of a use_backend line is a log format, such as site_%[req.ssl_sni] or port_%fp.
+func (l *line) computesBackend() bool { return strings.Contains(l.arg(1), "%") }
+
 // readMap reads the map of a use_backend line that has no condition.
 func (im *importer) readMap(l *line) (m backendMap, ok bool) {
 	use := mapUse.FindStringSubmatch(l.arg(1))
@@ -50,7 +53,7 @@ func (im *importer) readMap(l *line) (m backendMap, ok bool) {
 }
 
 func (im *importer) backendNames(l *line) []string {
-	if !strings.Contains(l.arg(1), "%[") {
+	if !l.computesBackend() {
 		return []string{l.arg(1)}
 	}
 	m, _ := im.readMap(l)
@@ -65,7 +68,7 @@ func (im *importer) backendNames(l *line) []string {
 func (im *importer) computedRules(f *section) []*line {
 	return slices.DeleteFunc(f.ownLines("use_backend"), func(l *line) bool {
 		_, isMap := im.readMap(l)
-		return isMap || !strings.Contains(l.arg(1), "%[")
+		return isMap || !l.computesBackend()
 	})
 }
 
@@ -88,6 +91,9 @@ func (r *ruleReader) applyMap(l *line, later, fallback backendChoice) backendCho
 	if !ok || !r.supports(m) {
 		looserThanHAProxy := later.catchAll != nil || later.reversedRoutes != nil // Later rules serve the map's clients.
 		im.noteLooserOrStricter(looserThanHAProxy, l, computedNote+", so these clients %s", later.describe())
+		if later.catchAll == nil {
+			r.frontend.refusedComputed = append(r.frontend.refusedComputed, l)
+		}
 		return later
 	}
 	im.note(l, "the entries of the map are copied into the routes: import again after a change, because a route that you add "+

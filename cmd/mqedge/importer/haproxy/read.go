@@ -37,8 +37,9 @@ type section struct {
 	linesInsideIf []*line // Lines between .if and .endif, which are not imported.
 	skipped       bool    // There is a note that it is not imported.
 
-	samples        map[string]bool   // See [section.evaluates].
-	chosenBackends map[*section]bool // The backends that a frontend's imported routes choose, before access rules apply.
+	samples         map[string]bool   // See [section.evaluates].
+	chosenBackends  map[*section]bool // The backends that a frontend's imported routes choose, before access rules apply.
+	refusedComputed []*line           // The use_backend lines with a computed name whose clients a frontend's imported routes refuse.
 }
 
 func sectionKinds() []string {
