@@ -39,7 +39,8 @@ func (im *importer) recordOriginals(block *directive) {
 			}
 			brokers := slices.DeleteFunc(locations(server), func(l *directive) bool { return !mayCarryMQTT(l) })
 			imported := s.proxyingLocations()
-			hooks, reachable := s.hookLocations(), !refusesAll(server) && !s.unreachable
+			onlyRedirects := len(s.routes) > 0 && s.routes[0].location == server
+			hooks, reachable := s.hookLocations(), !refusesAll(server) && !s.unreachable && !onlyRedirects
 			o.Broker, o.Hooks = reachable && len(brokers) > 0, reachable && len(hooks) > 0
 			notImported := func(l *directive) bool { return !slices.Contains(imported, l) }
 			o.Cut = slices.ContainsFunc(append(brokers, hooks...), notImported) // Cut means that such a location was dropped.

@@ -58,7 +58,7 @@ func (im *importer) addCondition(g *guard, d, server *directive, forms ipv4Form)
 		}
 		return true
 	}
-	isHost := name == "host" && convert.IsHost(value) && value == strings.ToLower(value)
+	isHost := name == "host" && isNormalHost(value)
 	switch {
 	case isHost && operator == "=":
 		g.notHosts = append(g.notHosts, value)
@@ -71,6 +71,9 @@ func (im *importer) addCondition(g *guard, d, server *directive, forms ipv4Form)
 	}
 	return true
 }
+
+// isNormalHost reports whether a text is a host name in the form that $host has.
+func isNormalHost(text string) bool { return convert.IsHost(text) && text == strings.ToLower(text) }
 
 // clientsByComparison groups clients by their $remote_addr, for an "if" that compares it with text. A made-up key stands for other values.
 func (im *importer) clientsByComparison(d *directive, text string, forms ipv4Form) map[string]convert.Addresses {

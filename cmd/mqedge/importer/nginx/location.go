@@ -26,9 +26,10 @@ type webRoute struct {
 	isGRPC    bool
 	why       string // Why its proxy_pass or grpc_pass cannot be imported.
 
-	redirects, refuses bool    // These replace target.
-	access             *access // nil means that the server's rules apply.
-	guard              guard
+	redirect *redirect // It replaces target, as does refuses.
+	refuses  bool
+	access   *access // nil means that the server's rules apply.
+	guard    guard
 }
 
 // readLocations reads the locations of a site (an http server block) into routes, in the order in which nginx tries them. secure means that
@@ -61,7 +62,7 @@ func (im *importer) readLocations(s *site, secure bool) bool {
 	withBroker := slices.ContainsFunc(routes, func(r webRoute) bool { return r.maybeMQTT })
 	onlyOneProxies := len(slices.DeleteFunc(slices.Clone(routes), func(r webRoute) bool { return r.pass == nil })) == 1
 	for _, r := range routes {
-		if unsupported := r.pass == nil && !r.redirects && !r.refuses; unsupported {
+		if unsupported := r.pass == nil && r.redirect == nil && !r.refuses; unsupported {
 			// A mere "return 200" is not worth leaving a site with a broker in nginx.
 			canRefuse := s.forMQTTOrGRPC || withBroker && statusOf(r.location) == "200"
 			if !canRefuse {
@@ -136,12 +137,12 @@ func (im *importer) readLocation(s *site, location *directive, secure bool) webR
 	if r.isGRPC {
 		name = "grpc_pass"
 	}
-	switch answers := location.named("return"); {
+	switch {
 	case r.refuses:
-	case answers != nil:
-		d := answers[0]
-		redirectsToHTTPS := len(d.args) == 2 && strings.HasPrefix(d.args[0], "30") && (d.keepsURL() || d.namesOwnHost())
-		r.redirects = redirectsToHTTPS && !s.hasGRPC && !secure
+	case has(location, "return"):
+		if to := firstRedirect(location); to != nil && to.staysOnSite() && !s.hasGRPC && !secure {
+			r.redirect, r.guard = to, im.guardFromIfs(s.server, im.ipv4FormsIn(location))
+		}
 	case has(location, name):
 		pass := im.soleDirective(location, name)
 		if pass == nil {
@@ -267,8 +268,7 @@ func healthCheckPath(location *directive) string {
 
 // refusesAll reports whether a server or a location serves nobody.
 func refusesAll(block *directive) bool {
-	status := statusOf(block)
-	if isRefusal(status) || status == "204" || block.inherited("internal") != nil {
+	if onlyRefuses(block) || block.inherited("internal") != nil {
 		return true
 	}
 	if block.name == "server" {
@@ -278,7 +278,7 @@ func refusesAll(block *directive) bool {
 		}
 	}
 	// "deny all" decides only without a return, which nginx runs first, and without inner locations, which can have their own rules.
-	denyDecides := status == "" && locations(block) == nil && !has(block, "allow")
+	denyDecides := statusOf(block) == "" && locations(block) == nil && !has(block, "allow")
 	return denyDecides && slices.ContainsFunc(block.named("deny"), func(d *directive) bool { return d.is("all") })
 }
 

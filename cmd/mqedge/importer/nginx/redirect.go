@@ -1,7 +1,6 @@
 package nginx
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -11,7 +10,8 @@ import (
 
 // importIfRedirectOnly imports a server if it and all others at its addresses only redirect to https. It reports whether that is so.
 func (im *importer) importIfRedirectOnly(server *directive) bool {
-	if s := im.sites[server]; !s.redirects || slices.ContainsFunc(im.sitesSharingAddress(server), func(s *site) bool { return !s.redirects }) {
+	doesMore := func(s *site) bool { return !s.redirectsAll() }
+	if doesMore(im.sites[server]) || slices.ContainsFunc(im.sitesSharingAddress(server), doesMore) {
 		return false
 	}
 	listens := im.parseListens(server)
@@ -31,16 +31,16 @@ func (im *importer) importIfRedirectOnly(server *directive) bool {
 		}
 		im.audit(server, nil)
 	})
-	im.noteRedirect(server)
+	im.noteSite(im.sites[server])
 	return true
 }
 
 func (im *importer) redirectListener(server *directive, listens []listen) {
 	l, comments := configs.DefaultListener(), map[string]string{sectionComment: im.Origin(listens[0].from.place())}
 	l.Protocol, l.Redirect = "http", "https"
-	l.RedirectPort = httpsRedirect(server).redirectPort()
+	l.RedirectPort = im.sites[server].routes[0].redirect.port
 	for _, other := range im.sitesSharingAddress(server) {
-		im.compareRedirect(httpsRedirect(other.server), &l)
+		im.compareRedirect(other.routes[0].redirect, &l)
 	}
 	if l.Bind = im.reserveBinds(listens); l.Bind == nil {
 		return
@@ -49,109 +49,105 @@ func (im *importer) redirectListener(server *directive, listens []listen) {
 		im.noteStricter(listens[0].from, "left out, because %s", why)
 		return
 	}
+	l.Allow, l.Deny = nil, nil // nginx runs "return" before allow and deny.
 	l.TCP.SetKeepAlive(listens[0].keepalive)
 	im.AddListener(&l, comments)
 }
 
-// noteRedirect adds the notes about a server that only redirects.
-func (im *importer) noteRedirect(server *directive) {
-	d := httpsRedirect(server)
-	if !d.keepsURL() {
-		im.noteLost(d, "this redirect target",
-			"the redirect target %s is not imported: mqedge redirects to the host and path of the request",
-			convert.Quote(d.redirectTarget()))
+// redirectsAll reports whether a site redirects every request to https.
+func (s *site) redirectsAll() bool {
+	return len(s.routes) == 1 && s.routes[0].location == s.server && s.routes[0].guard.host == ""
+}
+
+// noteRedirect adds the notes about a route of a site that redirects.
+func (im *importer) noteRedirect(s *site, r webRoute) {
+	if !r.redirect.keepsPathAndQuery() || !im.keepsHost(s, r) {
+		im.noteLost(r.redirect.from, "this redirect target",
+			"the redirect target %s is not imported: mqedge redirects to the host, path and query of the request",
+			convert.Quote(r.redirect.url))
 	}
-	for _, location := range locations(server) {
-		if !slices.Contains(location.block, d) {
+	root := r.redirect.from.parent
+	if replacesOtherLocations := r.location == s.server && root.name == "location"; !replacesOtherLocations {
+		return
+	}
+	for _, location := range locations(s.server) {
+		if location != root {
 			im.noteStricter(location, "mqedge serves no files, so requests for this location are redirected too; if it serves ACME "+
 				"challenges, certificate renewal will fail: keep nginx for this port, and remove mqedge's listener for it")
 		}
 	}
 }
 
-func (d *directive) redirectTarget() string { return d.args[len(d.args)-1] }
-
-// keepsURL reports whether a return only changes the scheme and the port. It assumes that $server_name is the request's host, and that
-// any variable after the host is $request_uri.
-func (d *directive) keepsURL() bool {
-	to := targetPort.ReplaceAllString(d.redirectTarget(), "$1")
-	return slices.ContainsFunc([]string{"host", "server_name", "http_host"}, func(v string) bool { return strings.HasPrefix(to, "https://$"+v+"$") })
+// keepsHost reports whether a route redirects each of its requests to that request's host. A fixed name does so only if the route gets no
+// other host, and the default server of an address gets every unknown host.
+func (im *importer) keepsHost(s *site, r webRoute) bool {
+	if r.redirect.namesRequestHost() || r.redirect.host == r.guard.host {
+		return true
+	}
+	isDefault := slices.ContainsFunc(s.listens, func(l listen) bool { return slices.Contains(im.familiesAt(l.addressKey()).defaults(), s) })
+	return !isDefault && slices.Equal(serverNames(s.server), []string{r.redirect.host})
 }
 
-// namesOwnHost reports whether a return redirects to https://NAME$request_uri, where NAME is the only name in a server_name of its server.
-// That keeps the URL if the server has no other name.
-func (d *directive) namesOwnHost() bool {
-	for _, names := range serverOf(d).named("server_name") {
-		if len(names.args) == 1 && targetPort.ReplaceAllString(d.redirectTarget(), "$1") == "https://"+names.args[0]+"$request_uri" {
-			return true
-		}
-	}
-	return false
-}
-
-// httpsRedirect returns the directive by which a server redirects all requests to https, or nil. It ignores /.well-known locations, which
-// serve ACME challenges.
-func httpsRedirect(server *directive) *directive {
-	var found *directive
-	blocks := append(locations(server), server)
-	for _, d := range server.named("if") { // certbot writes one "if" for each host name.
-		if len(d.args) > 0 && (d.args[0] == "$host" || d.args[0] == "$scheme") {
-			blocks = append(blocks, d)
-		}
-	}
-	for _, block := range blocks {
-		for _, d := range block.block {
-			redirectsToHTTPS := d.name == "return" && len(d.args) > 0 && strings.HasPrefix(d.redirectTarget(), "https://")
-			if redirectsToHTTPS && (block.name != "location" || isRoot(block)) {
-				found = d
-			}
-		}
-		if has(block, "proxy_pass") || has(block, "grpc_pass") || has(block, "fastcgi_pass") {
+// serverRedirects returns the routes of a server that does nothing but redirect to https, or nil. It follows nginx, which runs the server's
+// own actions before it looks for a location.
+func serverRedirects(server *directive) (routes []webRoute) {
+	for _, d := range actions(server) {
+		r := webRoute{location: server, redirect: firstRedirect(d)}
+		switch condition := strings.Join(d.args, " "); {
+		case parseRedirect(d) != nil:
+			return append(routes, webRoute{location: server, redirect: parseRedirect(d)})
+		case d.name == "return" && isRefusal(statusOf(server)):
+			return routes
+		case r.redirect == nil:
+			return nil
+		case condition == "$scheme = http" || condition == "$scheme != https":
+			return append(routes, r)
+		case len(d.args) == 3 && strings.HasPrefix(condition, "$host = ") && isNormalHost(d.args[2]): // certbot writes one for each name.
+			r.guard.host = d.args[2]
+			routes = append(routes, r)
+		default:
 			return nil
 		}
 	}
+	if hasNoContent := locations(server) == nil && server.inherited("root") == nil; hasNoContent {
+		return routes
+	}
+	if root := rootRedirect(server); root != nil {
+		return append(routes, webRoute{location: server, redirect: root})
+	}
+	return nil
+}
+
+// rootRedirect returns the redirect of the location for all paths, or nil if another location decides about some of them. It ignores
+// /.well-known locations that serve the files of ACME challenges.
+func rootRedirect(server *directive) (found *redirect) {
 	for _, location := range locations(server) {
-		if !has(location, "return") && !strings.Contains(strings.Join(location.args, " "), "/.well-known") {
+		match := strings.Join(location.args, " ")
+		passes := has(location, "proxy_pass") || has(location, "grpc_pass") || has(location, "fastcgi_pass")
+		switch {
+		case refusesAll(location):
+			return nil
+		case match == "/" || match == "^~ /":
+			found = firstRedirect(location)
+		case passes || !strings.Contains(match, "/.well-known"):
 			return nil
 		}
 	}
 	return found
 }
 
-// targetPort matches the scheme and host of a redirect, and its port.
-var targetPort = regexp.MustCompile(`^(https://[^/:]+):(\d+)`)
-
-// redirectPort returns the port in the target of a return, or 0 for the default port of https.
-func (d *directive) redirectPort() int {
-	match := targetPort.FindStringSubmatch(d.redirectTarget())
-	if match == nil {
-		return 0
-	}
-	const maxPort = 65535
-	if port, ok := convert.Number(match[2]); ok && port != 443 && port <= maxPort {
-		return port
-	}
-	return 0
-}
-
-// setRedirectPort takes a listener's redirect_port from a redirecting server or location, unless an earlier route redirects. It must be
-// called before the block's route is added.
-func (im *importer) setRedirectPort(block *directive, l *configs.Listener) {
-	var d *directive
-	if block.name == "server" {
-		d = httpsRedirect(block)
-	} else {
-		d = block.named("return")[0]
-	}
+// setRedirectPort takes a listener's redirect_port from a redirect, unless an earlier route redirects. It must be called before the
+// redirect's route is added.
+func (im *importer) setRedirectPort(to *redirect, l *configs.Listener) {
 	if !slices.ContainsFunc(l.Routes, func(r configs.Route) bool { return r.Redirect != "" }) {
-		l.RedirectPort = d.redirectPort()
+		l.RedirectPort = to.port
 	}
-	im.compareRedirect(d, l)
+	im.compareRedirect(to, l)
 }
 
-// compareRedirect adds a note if a return names another port than the redirects of its listener.
-func (im *importer) compareRedirect(d *directive, l *configs.Listener) {
-	if d.redirectPort() != l.RedirectPort {
-		im.noteStricter(d, "a listener has only one redirect_port, so these requests are redirected to the port of its first redirect")
+// compareRedirect adds a note if a redirect names another port than the redirects of its listener.
+func (im *importer) compareRedirect(to *redirect, l *configs.Listener) {
+	if to.port != l.RedirectPort {
+		im.noteStricter(to.from, "a listener has only one redirect_port, so these requests are redirected to the port of its first redirect")
 	}
 }

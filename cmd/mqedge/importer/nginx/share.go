@@ -179,11 +179,14 @@ func (im *importer) placeAccessRules(sites []*listenerSite, l *configs.Listener)
 	}
 }
 
-// accessOf returns the access rules of a location. Redirects and refusals have none, because nginx runs "return" before allow and deny.
+// accessOf returns the access rules of a location. nginx runs "return" before allow and deny, so a refusal has none, and a
+// redirect has only the addresses that an "if" refuses.
 func (m *listenerSite) accessOf(r webRoute) access {
 	switch {
-	case r.redirects || r.refuses:
+	case r.refuses:
 		return access{}
+	case r.redirect != nil:
+		return access{deny: r.guard.refused.Prefixes()}
 	case r.access == nil:
 		return m.access
 	}

@@ -28,7 +28,6 @@ type site struct {
 	why           string // Why it stays in nginx, with the line that causes that.
 	unreachable   bool   // It has no name and is not the default server.
 	staysInNginx  bool   // mqedge cannot replace it, for example because it serves files.
-	redirects     bool   // It redirects all requests to https.
 	refusedAt     string // The address of the listener that now refuses its clients, or "".
 }
 
@@ -46,9 +45,8 @@ func (im *importer) readSites(http *directive) {
 		s := &site{server: server, settings: server, listens: im.parseListensQuietly(server)}
 		s.hasGRPC = slices.ContainsFunc(locations(server), func(l *directive) bool { return has(l, "grpc_pass") })
 		secure := slices.ContainsFunc(s.listens, func(l listen) bool { return l.ssl })
-		s.redirects = httpsRedirect(server) != nil && !secure
-		if s.redirects {
-			s.routes = []webRoute{{location: server, redirects: true}}
+		if redirects := serverRedirects(server); redirects != nil && !secure {
+			s.routes = redirects
 		} else if importable := im.readLocations(s, secure); !importable {
 			s.staysInNginx, s.routes = true, nil
 		}

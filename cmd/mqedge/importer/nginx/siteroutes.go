@@ -134,7 +134,7 @@ func (im *importer) siteRoutes(s *listenerSite, hosts []string, l *configs.Liste
 		l.Routes = append(l.Routes, refusing(wholeSite))
 		return
 	}
-	rulesPerLocation := slices.ContainsFunc(s.routes, func(r webRoute) bool { return r.access != nil })
+	rulesPerLocation := slices.ContainsFunc(s.routes, func(r webRoute) bool { return r.access != nil || r.redirect != nil })
 	if !rulesPerLocation && s.deny != nil {
 		denied := wholeSite
 		denied.Source = s.deny
@@ -207,9 +207,9 @@ func (im *importer) addLocationRoute(r webRoute, newRoute *configs.Route, l *con
 	switch {
 	case r.refuses:
 		newRoute.Refuse = true
-	case r.redirects:
+	case r.redirect != nil:
 		newRoute.Redirect = "https"
-		im.setRedirectPort(r.location, l)
+		im.setRedirectPort(r.redirect, l)
 	default:
 		newRoute.Upstream = im.addLocationUpstream(r, *l)
 		if r.isMQTT && im.passesExtensions(r.location) {
@@ -241,10 +241,10 @@ func (im *importer) addLocationUpstream(r webRoute, l configs.Listener) string {
 }
 
 func (im *importer) noteSite(s *site) {
-	if s.redirects {
-		im.noteRedirect(s.server)
-	}
 	for _, r := range s.routes {
+		if r.redirect != nil {
+			im.noteRedirect(s, r)
+		}
 		if statusOf(r.location) == "204" && !s.hasGRPC {
 			im.noteStricter(r.location, "mqedge answers 404 here, not 204")
 		}

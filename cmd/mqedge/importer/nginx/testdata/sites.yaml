@@ -8,7 +8,9 @@ listeners:
   http: # sites.conf:80
     bind: 0.0.0.0:8000
     protocol: http
-    redirect: https
+    routes:
+      - {host: example.org, redirect: https}
+      - {refuse: true}
 
   http_80: # sites.conf:94
     bind: 0.0.0.0:80
