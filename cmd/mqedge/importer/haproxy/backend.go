@@ -88,7 +88,7 @@ func (r *ruleReader) noteIfRefused(l *line, name string) {
 	b := r.importer.backends[name]
 	// If gRPC and HTTP share the frontend, each has a ruleReader, and one of the two takes any backend with servers.
 	servedByEitherReader := r.sharedWithGRPC && b != nil && r.importer.hasServers(b)
-	refusedByHAProxyToo := b != nil && b.isDisabledOrEmpty()
+	refusedByHAProxyToo := b.isDisabledOrEmpty() && !b.answersItself()
 	if name != "" && !refusedByHAProxyToo && !r.canUse(b) && !servedByEitherReader {
 		r.importer.noteStricter(l,
 			"backend %s does not exist or has no servers for a listener with protocol %s, so its clients are refused",

@@ -113,7 +113,7 @@ func simplifyCatchAll(l *configs.Listener) {
 	}
 	last := l.Routes[len(l.Routes)-1]
 	if len(l.Routes) == 1 && last.Redirect != "" && convert.Unconditional(last) && last.ExactPath == nil {
-		l.Protocol, l.Redirect, l.Routes = "http", last.Redirect, nil
+		l.Protocol, l.Redirect, l.Routes, l.RequestHeaders = "http", last.Redirect, nil, nil
 	}
 	if !plain(last) || !convert.Unconditional(last) || last.ExactPath != nil {
 		return

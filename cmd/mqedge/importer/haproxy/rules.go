@@ -139,6 +139,9 @@ func (r *ruleReader) parseRules(s *section, words ...string) ruleList {
 			continue
 		}
 		parsed.condition = r.parseCondition(l, condition)
+		if action == "redirect" {
+			r.noteRedirect(parsed)
+		}
 		if isHealthCheck := r.importAsHealthPath(action, args, parsed.condition); !isHealthCheck {
 			list = append(list, parsed)
 		}

@@ -102,6 +102,15 @@ func (s *section) redirects() bool {
 	return s.http() && (s.ownLines("redirect") != nil || s.ownLines("http-request", "redirect") != nil)
 }
 
+// answersItself reports whether a section serves some requests without a server: with a redirect, a fixed response or a page of HAProxy.
+func (s *section) answersItself() bool {
+	isNoRefusal := func(l *line) bool {
+		return !strings.Contains(l.text(), " status 4") && !strings.Contains(l.text(), " status 5")
+	}
+	return s.redirects() || s.ownLines("stats") != nil || s.ownLines("http-request", "use-service") != nil ||
+		slices.ContainsFunc(s.ownLines("http-request", "return"), isNoRefusal)
+}
+
 func (s *section) http() bool { return s.last("mode").arg(1) == "http" }
 
 // protectsStatistics reports whether the section shows statistics or metrics, and has a password or access rules.

@@ -10,6 +10,8 @@ listeners:
     protocol: http
     redirect: https
     idle_timeout: 60s # times.cfg:5
+    max_connections: 2000
+    max_connections_queue: 2000
 
   mqtt: # times.cfg:12
     bind: 127.0.0.1:1883

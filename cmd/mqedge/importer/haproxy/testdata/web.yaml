@@ -10,6 +10,7 @@ listeners:
     protocol: http
     redirect: https
     idle_timeout: 60s # web.cfg:5
+    allow: [10.0.0.0/8]
 
   http_8080: # web.cfg:18
     bind: 0.0.0.0:8080
