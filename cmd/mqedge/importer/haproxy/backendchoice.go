@@ -82,7 +82,11 @@ func (r *ruleReader) useBackend(l *line, backend *section, later backendChoice) 
 	if obstacle == "" {
 		im.noteAssumed(l, c, backend)
 		im.noteNarrower(l, c, backend, later)
-		im.noteCopiedAddresses(rule{condition: c}, "the source conditions of the routes")
+		if refusesOthers := later.leadsOnlyTo(nil); refusesOthers {
+			im.noteCopiedLists(rule{accept: true, condition: c})
+		} else {
+			im.noteCopiedAddresses(rule{condition: c}, "the source conditions of the routes")
+		}
 		return choice
 	}
 	if later.leadsOnlyTo(backend) { // The clients of the rule reach its backend without it.

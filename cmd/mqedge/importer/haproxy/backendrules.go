@@ -62,7 +62,7 @@ func (r *ruleReader) translateBackendRules(b *section) backendRules {
 	addressRules := reader.separateRouteRules(allRules) // The other rules go into reader.routeRules.
 	served, _ := im.servedAddresses(addressRules)
 	for _, each := range slices.Concat(addressRules...) {
-		im.noteCopiedAddresses(each, "the source conditions of the routes")
+		im.noteCopiedLists(each)
 		if each.hasConnLimit() {
 			im.noteLooser(each.line, "skipped, so these clients have no connection limit: "+
 				"set max_connections_per_ip, which applies to all clients of a listener")

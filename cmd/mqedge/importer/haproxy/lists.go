@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
@@ -29,9 +30,9 @@ func (r *ruleReader) writeAccess(served convert.Addresses, peers, clients ruleLi
 	for _, each := range slices.Concat(lists...) {
 		for _, f := range each.files() {
 			if each.hasConnLimit() {
-				im.noteCopiedFile(f, "the limits of the listener")
+				im.note(f.line, "%s", f.copiedNote("the limits of the listener"))
 			} else if !slices.Contains(kept, f.name) {
-				im.noteCopiedFile(f, "allow and deny")
+				im.noteCopiedList(each, f, "allow and deny")
 			}
 		}
 	}
@@ -82,21 +83,46 @@ func (all ruleLists) soleAddressFile() string {
 	return files[0].name
 }
 
-// noteCopiedAddresses tells the operator that the addresses from a rule's files were copied. into names the place in the result.
+// noteCopiedAddresses tells the operator that the addresses from the files of a rule that refuses nobody were copied. into names the place
+// in the result.
 func (im *importer) noteCopiedAddresses(r rule, into string) {
 	for _, f := range r.files() {
-		im.noteCopiedFile(f, into)
+		im.note(f.line, "%s", f.copiedNote(into))
 	}
 }
 
-func (im *importer) noteCopiedFile(f addressFile, into string) {
-	if f.empty {
-		im.note(f.line, "%s is empty, and the import cannot keep a file for this rule, so addresses that are added to it have no "+
-			"effect: import again when it changes", convert.Quote(f.name))
-		return
+// noteCopiedLists is like noteCopiedAddresses for an access rule that becomes routes.
+func (im *importer) noteCopiedLists(r rule) {
+	for _, f := range r.files() {
+		im.noteCopiedList(r, f, "the source conditions of the routes")
 	}
-	im.note(f.line, "the addresses in %s are copied into %s: import again after a change, because overlapping lists are merged",
-		convert.Quote(f.name), into)
+}
+
+// noteCopiedList counts a copied deny list as looser, because mqedge would serve the clients that are added to the file later.
+func (im *importer) noteCopiedList(r rule, f addressFile, into string) {
+	report := im.note
+	if r.refusesMatchesOf(func(t aclTest) bool { return slices.Contains(t.files, f) }) {
+		report = im.noteLooser
+	}
+	report(f.line, "%s", f.copiedNote(into))
+}
+
+func (f addressFile) copiedNote(into string) string {
+	if f.empty {
+		return fmt.Sprintf("%s is empty, and the import cannot keep a file for this rule, so addresses that are added to it have no "+
+			"effect: import again when it changes", convert.Quote(f.name))
+	}
+	return fmt.Sprintf("the addresses in %s are copied into %s, so later changes have no effect: import again after a change, because "+
+		"overlapping lists are merged", convert.Quote(f.name), into)
+}
+
+// refusesMatchesOf reports whether matching one of the selected tests counts against a client. That is so for FILE in both
+// "reject if { src -f FILE }" and "accept unless { src -f FILE }".
+func (r rule) refusesMatchesOf(selected func(aclTest) bool) bool {
+	return !r.rewrites && slices.ContainsFunc(slices.Concat(r.condition.terms...), func(l literal) bool {
+		isNegated := l.negated != r.condition.unless
+		return isNegated == r.accept && slices.ContainsFunc(l.tests, selected)
+	})
 }
 
 // files returns the files of addresses that a rule tests.

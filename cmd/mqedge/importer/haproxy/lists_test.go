@@ -27,7 +27,7 @@ func TestAFileThatDecidesAloneStaysAFile(t *testing.T) {
 		"tcp-request connection reject if { src -f " + masks + " }":                                                "[]  [10.0.0.0/8] ",
 		"tcp-request connection reject if { src -f LIST }\n tcp-request connection reject if { src 192.0.2.8/32 }": "[]  [192.0.2.7/32 192.0.2.8/32 198.51.100.0/24] ",
 	} {
-		result, err := importText(t, listenWith(strings.ReplaceAll(rules, "LIST", list)), convert.Options{})
+		result, err := importText(t, listenWith(strings.ReplaceAll(rules, "LIST", list)), acceptingAll())
 		must.Succeed(t, err)
 		l := result.Config.Listeners["mqtt"]
 		if got := strings.ReplaceAll(fmt.Sprint(l.Allow, " ", l.AllowFile, " ", l.Deny, " ", l.DenyFile), list, "LIST"); got != want {
@@ -36,6 +36,35 @@ func TestAFileThatDecidesAloneStaysAFile(t *testing.T) {
 		copied := len(l.Deny) > 0
 		if len(result.Notes) > 1 || copied != (len(result.Notes) == 1 && strings.Contains(result.Notes[0].Text, "are copied into allow and deny")) {
 			t.Errorf("%s: %v", rules, result.Notes)
+		}
+	}
+}
+
+func TestACopiedDenyListIsLooser(t *testing.T) {
+	const other = "http-request deny if { src 10.0.0.1 }\n "
+	listed, empty := " { src -f "+fileWith(t, "192.0.2.7\n")+" }", " { src -f "+fileWith(t, "")+" }"
+	hosts := " { hdr(host) -f " + fileWith(t, "a.example\nb.example \n") + " }"
+	byMap := func(entry string) string { return "use_backend %[src,map_ip(" + fileWith(t, entry) + ")]" }
+	for text, looser := range map[string]bool{
+		webWith(other+"http-request deny if"+listed, ""):                                                         true,
+		webWith(other+"http-request allow unless"+listed+"\n http-request deny", ""):                             true,
+		webWith("http-request deny if { path /a }"+listed, ""):                                                   true,
+		webWith("http-request deny if { path /a } { src 10.0.0.0/8 }"+empty, ""):                                 true,
+		webWith(other+"use_backend empty if"+listed, ""):                                                         true,
+		webWith("use_backend other if { path /a }", "http-request deny if"+listed):                               true,
+		webWith("http-request deny if"+hosts, ""):                                                                true,
+		webWith(byMap("192.0.2.7 empty"), ""):                                                                    true,
+		strings.Replace(webWith("use_backend other if { path /a } !"+listed, ""), "default_backend main", "", 1): true,
+
+		webWith(other+"http-request deny unless"+listed, ""):     false,
+		webWith("http-request deny if { path /a } !"+listed, ""): false,
+		webWith("use_backend other if"+listed, ""):               false,
+		webWith("http-request deny unless"+hosts, ""):            false,
+		webWith(byMap("192.0.2.7 other"), ""):                    false,
+	} {
+		result := must.Value(importText(t, text, convert.Options{}))(t)
+		if got := result.LeftOut != nil; got != looser || !strings.Contains(fmt.Sprint(result.Notes), "import again") {
+			t.Errorf("the listener is left out: %t, want %t, for\n%s%v", got, looser, text, result.Notes)
 		}
 	}
 }

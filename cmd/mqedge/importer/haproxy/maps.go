@@ -96,8 +96,6 @@ func (r *ruleReader) applyMap(l *line, later, fallback backendChoice) backendCho
 		}
 		return later
 	}
-	im.note(l, "the entries of the map are copied into the routes: import again after a change, because a route that you add "+
-		"lacks the access rules of its backend")
 	im.noteUnmatched(l, m.removeDuplicates())
 	im.noteUnmatched(l, m.commented())
 
@@ -120,6 +118,13 @@ func (r *ruleReader) applyMap(l *line, later, fallback backendChoice) backendCho
 	for _, each := range routes {
 		list = append(list, r.resolveBackend(l, each, fallback))
 	}
+	report := im.note
+	refusesListed := slices.ContainsFunc(m.entries, func(e convert.Entry[string]) bool { return im.backends[e.To].isDisabledOrEmpty() })
+	if isDenyList := refusesListed && backendIfUnlisted != nil; isDenyList {
+		report = im.noteLooser
+	}
+	report(l, "the entries of the map are copied into the routes: import again after a change, because a route that you add "+
+		"lacks the access rules of its backend")
 	return append(list, backendRoute{Route: convert.AnyClient(), backend: catchAll}).backendChoice()
 }
 

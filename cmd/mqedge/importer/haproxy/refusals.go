@@ -101,6 +101,9 @@ func (im *importer) noteInexact(r rule) {
 				if t.text.needsExactCase {
 					im.noteLooserOrStricter(looserIfNarrower, r.line, exactCaseNote, t.text)
 				}
+				if t.text.copied != nil && looserIfNarrower && !r.rewrites {
+					im.noteLooser(r.line, copiedNamesNote, convert.Quote(t.text.copied[0].name))
+				}
 				if t.text.inexpressible != nil {
 					im.noteLooserOrStricter(looserIfNarrower, r.line, "%s", skippedNote(t.text.inexpressible...))
 				}
@@ -117,7 +120,8 @@ const (
 	exactCaseNote     = "mqedge matches paths case-sensitively, so this applies only to %s"
 	spaceInSampleNote = "this test never matched as intended, because HAProxy reads the words after the space in its sample as values, " +
 		"but mqedge applies it: if you want that, remove the space and import again"
-	oddHostNote = "HAProxy matches %s only in this spelling and never matched the usual one, but mqedge matches both"
+	copiedNamesNote = "mqedge has only a copy of %s, so it serves the clients that are added to that file later"
+	oddHostNote     = "HAProxy matches %s only in this spelling and never matched the usual one, but mqedge matches both"
 )
 
 // routable reports whether routes of the listener can express all tests of a condition.
@@ -153,7 +157,7 @@ func (r *ruleReader) applyRules(routes routeList, lists ruleLists) routeList {
 				ifTrue = refuseAll()
 				ifTrue[0].redirects = r.isRoutableRedirect(each)
 			}
-			r.importer.noteCopiedAddresses(each, "the source conditions of the routes")
+			r.importer.noteCopiedLists(each)
 			if next, ok := each.condition.ifElseRoutes(r.listener, ifTrue, routes); ok && expressible {
 				routes = next
 			} else {

@@ -26,7 +26,7 @@ func (im *importer) recordOriginals(block *directive) {
 		o := convert.Original{At: server.place(), Sockets: socketsOf(server)}
 		// The table attributes each note within o.Scope to this server's ports.
 		inherited := slices.DeleteFunc(slices.Clone(outer), server.overridesLostFeature)
-		for _, d := range slices.Concat(inherited, []*directive{server}, im.referencedBlocks(server)) {
+		for _, d := range slices.Concat(inherited, []*directive{server}, im.referencedBlocks(server), server.denyLists) {
 			o.Scope = append(o.Scope, d.span())
 		}
 		switch s := im.sites[server]; {

@@ -53,25 +53,29 @@ func (im *importer) addDeferredNotes(d *directive) {
 // variables that it uses. It does not depend on what the translation has looked at, so a directive cannot be lost by being overlooked.
 type audit struct {
 	*importer
+	server   *directive
 	proxying []*directive        // The blocks whose clients get to endpoints: locations, or a stream server.
 	visited  map[*directive]bool // The directives already checked for this server.
 }
 
 // audit must be called after the translation of a server, within [convert.Draft.Server].
 func (im *importer) audit(server *directive, proxying []*directive) {
-	a := audit{im, proxying, map[*directive]bool{}}
+	a := audit{im, server, proxying, map[*directive]bool{}}
 	for at := server.parent; at != nil; at = at.parent {
 		for _, d := range im.inheritable(at) {
 			a.check(d)
 		}
 	}
 	a.check(server)
+	for at := server.parent; at != nil; at = at.parent {
+		a.checkDenyLists(at)
+	}
 }
 
 // auditNames audits an http server that is left out, while other servers at its address get a listener. That listener refuses the server's
 // clients by host name, so only directives that may hold its names matter.
 func (im *importer) auditNames(server *directive) {
-	a := audit{im, nil, map[*directive]bool{}}
+	a := audit{im, server, nil, map[*directive]bool{}}
 	for _, d := range server.block {
 		swallowsServerName := slices.Contains(d.args, "server_name") // A semicolon is missing before server_name.
 		if d.name == "server_name" || d.readFailure != "" || swallowsServerName {
@@ -123,6 +127,7 @@ func (a audit) check(d *directive) {
 		for _, child := range d.block {
 			a.check(child)
 		}
+		a.checkDenyLists(d)
 	}
 }
 

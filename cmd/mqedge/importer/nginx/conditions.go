@@ -47,6 +47,10 @@ func (im *importer) addCondition(g *guard, d, server *directive, forms ipv4Form)
 		return (actual == value) == (operator == "=")
 	}
 	clients := im.geoClients(name, server)
+	if clients != nil {
+		geo := im.definedBy("geo", geoArgCount, name)
+		geo.refusesListed = geo.refusesListed || !holds(geo.defaultValue())
+	}
 	if name == "remote_addr" && !isTruthTest {
 		clients = im.clientsByComparison(d, value, forms)
 	}

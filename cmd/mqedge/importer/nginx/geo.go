@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
@@ -88,4 +89,12 @@ func (d *directive) entryWithoutAddress() (entry *directive, ok bool) {
 		}
 	}
 	return entry, ok
+}
+
+// defaultValue returns the value of a geo block for the clients that it does not list.
+func (d *directive) defaultValue() (value string) {
+	for _, e := range d.named("default") {
+		value = strings.Join(e.args, " ")
+	}
+	return value
 }

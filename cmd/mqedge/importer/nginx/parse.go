@@ -40,13 +40,16 @@ type directive struct {
 	implied      bool     // This http or stream block was added around a file of bare servers. The real block may have more directives.
 
 	inclusions []inclusion                  // The files whose content is in block.
+	lists      []inclusion                  // Caches includedLists.
 	geoCache   map[string]convert.Addresses // Caches clientsByValue, because a geo block can be long.
 
 	// The translation sets these fields for the audit (audit.go), which then reports what each imported server loses.
 	translated    bool     // This form of the directive was translated, so its note in directives.go does not apply.
+	refusesListed bool     // An "if" refuses clients by this geo block, but not those that the block does not list.
 	risks         []string // Reasons why mqedge may admit clients that nginx refuses.
 	deferredNotes []string
 	upstreams     []*directive // The upstreams that it passes clients to.
+	denyLists     []*directive // The includes of the deny lists that apply to a server.
 }
 
 func (d *directive) String() string { return fmt.Sprintf("%s:%d", d.file, d.line) }

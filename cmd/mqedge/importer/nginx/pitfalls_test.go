@@ -132,12 +132,13 @@ func TestIncludedListsAreReadAndNamed(t *testing.T) {
 	dir := t.TempDir()
 	include := func(name string) string { return " include " + filepath.Join(dir, name) + "; " }
 	for name, content := range map[string]string{
-		"rules": "deny 192.0.2.1;", "empty": "# None yet.", "snippet": "proxy_timeout 1m;", "entries": "192.0.2.1 b;", "loop": include("loop"),
+		"rules": "allow 192.0.2.1; deny all;", "empty": "# None yet.", "snippet": "proxy_timeout 1m;",
+		"entries": "192.0.2.1 b;", "loop": include("loop"),
 	} {
 		must.Succeed(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 	}
 	for name, want := range map[string]string{
-		"rules": noted, "rul*": noted, "empty": noted, "blocked-*": noted, "snippet": "!" + noted, "*.conf": "!" + noted,
+		"rules": noted, "rul*": noted, "empty": noted, "allowed-*": noted, "snippet": "!" + noted, "*.conf": "!" + noted,
 	} {
 		wantImport(t, "server { "+mqttServer+include(name)+"}", want, sameClients)
 	}

@@ -1,0 +1,46 @@
+package nginx
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/internal/test/must"
+)
+
+func TestACopiedDenyListIsLooser(t *testing.T) {
+	dir := t.TempDir()
+	for name, content := range map[string]string{
+		"rules": "deny 192.0.2.1;", "friends": "allow 192.0.2.1; deny all;", "banned": "# None yet.", "ones": "192.0.2.1 1;",
+		"nowhere": `192.0.2.1 "";`, "blocked-geo": "geo $listed { 192.0.2.1 1; }",
+	} {
+		must.Succeed(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+	}
+	const geo = "geo $listed { default 0; include DIR/ones; } "
+	for text, looser := range map[string]bool{
+		"stream { server { include DIR/rules; " + mqttServer + " } }":                true,
+		"stream { server { " + mqttServer + " } include DIR/rul*; }":                 true,
+		"stream { server { include DIR/banned; " + mqttServer + " } }":               true,
+		"stream { server { include DIR/deny-*; " + mqttServer + " } }":               true,
+		"http { server { location /mqtt { include DIR/rules; " + toBroker + " } } }": true,
+		"http { include DIR/rules; " + proxyingSite("") + " }":                       true,
+		geo + proxyingSite("if ($listed) { return 403; }"):                           true,
+		"include DIR/blocked-geo; " + proxyingSite("if ($listed) { return 403; }"):   true,
+		routedStream("geo $to { default a; include DIR/nowhere; }", "listen 1883;"):  true,
+
+		"stream { server { include DIR/friends; " + mqttServer + " } }":  false,
+		"http { include DIR/rules; " + proxyingSite("allow all;") + " }": false,
+		"http { include DIR/rules; server { " + toHTTPS + " } }":         false,
+		"include DIR/blocked-geo; " + proxyingSite(""):                   false,
+		geo + proxyingSite("if ($listed = 0) { return 403; }"):           false,
+	} {
+		result := must.Value(importText(t, strings.ReplaceAll(text, "DIR", dir), convert.Options{Accept: []string{convert.AcceptAll}}))(t)
+		said := strings.Join(result.Messages(false), "\n")
+		differs := result.Ports[0].Served == convert.Differently
+		if strings.Contains(said, isLooser) != looser || differs != looser || strings.Count(said, "does not see later changes") != 1 {
+			t.Errorf("want one note, and looser: %t, for\n%s\ngot %s\n%v", looser, text, said, result.Ports)
+		}
+	}
+}
