@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	maxSize  = 16 << 20 // Bytes in all files together.
-	maxDepth = 100      // Levels of nested blocks.
+	maxSize       = 16 << 20 // Bytes in all files together. A file counts each time that it is included.
+	maxInclusions = 100_000  // Files that each include the next one twice would otherwise exhaust the memory.
+	maxDepth      = 100      // Levels of nested blocks.
 )
 
 // directive is a node of the parsed configuration.
@@ -81,8 +82,10 @@ func parse(file string) (*directive, error) {
 	}
 	root := &directive{file: file, line: 1, block: []*directive{}}
 	if payload != nil {
-		a := assembler{reader: &r, files: payload.Config, glob: glob}
-		a.add(root, payload.Config[0].Parsed, file)
+		a := assembler{reader: &r, files: payload.Config, glob: glob, mapFiles: map[string][]crossplane.Config{}, totalSize: len(r.cache[file])}
+		if err := a.add(root, payload.Config[0].Parsed, file); err != nil {
+			return nil, err
+		}
 		root.restoreRejected(payload.Errors)
 	}
 	root.wrapFragment()
@@ -122,10 +125,10 @@ func (d *directive) lastBlock(name, file string, line int) (found *directive) {
 	return found
 }
 
+var escapes = strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`, `\t`, "\t", `\r`, "\r", `\n`, "\n")
+
 // unescape processes backslashes like nginx, which the parser does not do.
-func unescape(s string) string {
-	return strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`, `\t`, "\t", `\r`, "\r", `\n`, "\n").Replace(s)
-}
+func unescape(s string) string { return escapes.Replace(s) }
 
 func lexOptions() crossplane.LexOptions {
 	return crossplane.LexOptions{Lexers: []crossplane.RegisterLexer{(&crossplane.Lua{}).RegisterLexer()}}
