@@ -130,6 +130,7 @@ const maxQuoted = 200
 
 // Quote returns text of the file for a message. It adds quotes only if the text is empty, too long, or not safe for a terminal.
 func Quote(s string) string {
+	s = s[:min(len(s), 2*maxQuoted)] // A wrong file may be a single line of many megabytes.
 	quoted := fmt.Sprintf("%q", s)
 	if quoted == `"`+s+`"` && s != "" && len(s) <= maxQuoted {
 		return s

@@ -261,12 +261,12 @@ func (r *ruleReader) parseSources(l *line, values []string) []aclTest {
 
 // addressesIn reads a file with one address per line.
 func (r *ruleReader) addressesIn(name string) ([]netip.Prefix, error) {
-	data, err := contents(r.importer.File(name))
+	data, err := r.importer.readList(name)
 	if err != nil {
 		return nil, err
 	}
 	var all []netip.Prefix
-	for text := range strings.Lines(string(data)) {
+	for text := range strings.Lines(string(convert.Text(data))) {
 		if text = strings.TrimSpace(text); text == "" || text[0] == '#' {
 			continue
 		}

@@ -2,6 +2,7 @@ package haproxy
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -56,5 +57,37 @@ func TestSeveralFilesCannotHideARule(t *testing.T) {
 	must.Succeed(t, err)
 	if result.LeftOut == nil {
 		t.Errorf("default-path config with two directories is imported: %v", result.Notes)
+	}
+}
+
+func TestAListOrMapAboveItsLimitIsRefusedWithThatLimit(t *testing.T) {
+	huge := fileWith(t, "")
+	must.Succeed(t, os.Truncate(huge, 4<<30))
+	shortLines := fileWith(t, strings.Repeat("\n", maxListLines+1))
+	for rule, limit := range map[string]string{
+		"http-request deny if { src -f " + huge + " }":             "limit of 16 MiB",
+		"use_backend %[hdr(host),map(" + huge + ")]":               "limit of 16 MiB",
+		"use_backend %[hdr(host),map(/dev/zero)]":                  "limit of 16 MiB",
+		"http-request deny if { hdr(host) -f " + huge + " }":       "limit of 64 MiB",
+		"http-request deny if { hdr(host) -f " + shortLines + " }": "maximum of 4000000 lines",
+		"use_backend %[hdr(host),map(" + shortLines + ")]":         "maximum of 500000 lines",
+	} {
+		wantImport(t, webWith(rule, ""), limit, "looser than before")
+	}
+}
+
+func TestAListFromAPipeKeepsItsAddresses(t *testing.T) {
+	r, w, err := os.Pipe()
+	must.Succeed(t, err)
+	defer r.Close()
+	must.Value(w.WriteString("192.0.2.7\n"))(t)
+	must.Succeed(t, w.Close())
+	wantImport(t, webWith(fmt.Sprintf("http-request deny if { src -f /dev/fd/%d }", r.Fd()), ""), "deny: [192.0.2.7/32]")
+}
+
+func TestVariablesThatMultiplyEachOtherAreRefusedByALimit(t *testing.T) {
+	_, err := importText(t, "global\n setenv A a\n"+strings.Repeat(" setenv A \"$A$A\"\n", 26), convert.Options{})
+	if err == nil || !strings.Contains(err.Error(), "variables exceed the maximum of 16 MiB") {
+		t.Errorf("error = %v, want the limit", err)
 	}
 }

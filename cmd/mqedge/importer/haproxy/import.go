@@ -33,7 +33,7 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 		Draft: draft, protocolFlag: o.Protocol, keywords: keywords(), global: &section{kind: "global", head: &line{}},
 		backends: map[string]*section{}, resolvers: map[string]*section{}, imported: map[*section]bool{}, upstreamByContent: map[string]string{},
 		upstreamByKey: map[upstreamKey]string{}, serverCache: map[*section][]server{}, evidenceCache: map[*section]convert.Stream{},
-		getsMQTTPath: map[*section]bool{}, nameFiles: map[nameFile]textTest{},
+		getsMQTTPath: map[*section]bool{}, nameFiles: map[nameFile]textTest{}, lists: map[string]fileContent{},
 	}
 	im.collect(sections)
 	im.checkDefaultPath(files)
@@ -104,6 +104,7 @@ type importer struct {
 	upstreamByContent map[string]string      // Values are upstream names.
 	upstreamByKey     map[upstreamKey]string // Likewise.
 	nameFiles         map[nameFile]textTest
+	lists             map[string]fileContent // See [importer.readList].
 	serverCache       map[*section][]server
 	evidenceCache     map[*section]convert.Stream // What each backend suggests about its protocol.
 	getsMQTTPath      map[*section]bool           // The backends that get the usual path of MQTT over WebSocket.

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,6 +26,9 @@ type mapRoute struct {
 	backend string
 }
 
+// maxMapLines is more than the configuration, into which the entries are copied, can hold.
+const maxMapLines = 500_000
+
 var mapUse = regexp.MustCompile(`^%\[([^\]]+?),map(?:_(str|ip))?\(([^,()]+)(?:,([^,()]*))?\)\]$`)
 
 // computedNote begins the notes about a use_backend line whose backends the importer cannot find, or cannot write routes for.
@@ -40,12 +44,13 @@ func (im *importer) readMap(l *line) (m backendMap, ok bool) {
 	if use == nil || len(l.words) != 2 {
 		return m, false
 	}
-	lines, err := patternLines(im.File(use[3]))
-	if err != nil {
+	data, err := im.readList(use[3])
+	if err = cmp.Or(err, checkLineCount(use[3], data, maxMapLines)); err != nil {
+		im.note(l, "%v", err)
 		return m, false
 	}
 	m = backendMap{line: l, sample: strings.ToLower(use[1]), isMapIP: use[2] == "ip", otherwise: use[4]}
-	for _, text := range lines {
+	for _, text := range patternLines(data) {
 		end := strings.IndexAny(text+" ", " \t")
 		m.entries = append(m.entries, convert.Entry[string]{Key: text[:end], To: strings.Trim(text[end:], " \t")})
 	}

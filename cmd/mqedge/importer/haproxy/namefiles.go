@@ -1,6 +1,11 @@
 package haproxy
 
 import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,8 +15,12 @@ import (
 
 const byteOrderMark = "\ufeff"
 
-// maxListSize is the size of the largest list that mqedge reads.
-const maxListSize = 256 << 20
+// These limit a file of names. It may be larger than other files, because it is usually not copied. The number of lines keeps a file of
+// very short lines from exhausting the memory.
+const (
+	maxListSize  = 64 << 20
+	maxListLines = 4_000_000
+)
 
 // nameFile is the pattern file of an ACL, as in "req.ssl_sni -f FILE", with the way in which the ACL compares its lines. The lines are
 // names, such as hosts, client ids or user names.
@@ -21,9 +30,7 @@ type nameFile struct {
 }
 
 // patternLines returns the lines of a pattern or map file as HAProxy reads them: it skips blanks and comments only at the start of a line.
-func patternLines(file string) ([]string, error) {
-	data, err := rawContents(file, maxListSize)
-	var lines []string
+func patternLines(data []byte) (lines []string) {
 	for text := range strings.Lines(string(data)) {
 		if end := strings.IndexAny(text, "\r\n"); end >= 0 {
 			text = text[:end]
@@ -32,7 +39,14 @@ func patternLines(file string) ([]string, error) {
 			lines = append(lines, text)
 		}
 	}
-	return lines, err
+	return lines
+}
+
+func checkLineCount(file string, data []byte, limit int) error {
+	if bytes.Count(data, []byte("\n")) > limit {
+		return fmt.Errorf("%s: the file exceeds the maximum of %d lines: check the path", file, limit)
+	}
+	return nil
 }
 
 // testOfFile returns the test for a file of names. It remembers the result, because each rule that uses an ACL parses it again.
@@ -51,8 +65,13 @@ var strayText = regexp.MustCompile(`\s#|\s$|^` + byteOrderMark)
 // translate returns the file as a condition of routes. The condition names the file if mqedge reads it as HAProxy does, and otherwise has a
 // copy of the names.
 func (f nameFile) translate(path string) textTest {
-	values, _ := patternLines(path) // The check of the imported configuration reports a file that cannot be read.
-	values = slices.DeleteFunc(values, func(value string) bool { return strings.HasPrefix(value, byteOrderMark+"#") })
+	data, err := rawContents(path, maxListSize)
+	err = cmp.Or(err, checkLineCount(path, data, maxListLines))
+	// The file may exist only where mqedge will run. The check of the imported configuration reports that.
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+		return textTest{fileErr: err}
+	}
+	values := slices.DeleteFunc(patternLines(data), func(value string) bool { return strings.HasPrefix(value, byteOrderMark+"#") })
 	t := f.testOf(values)
 	for _, value := range values {
 		if !f.comparesHostNames() && strayText.MatchString(value) {
@@ -79,6 +98,9 @@ type copiedFile struct{ name, line string }
 // noteValues adds the notes about the values of a test that do not depend on the rule that uses it.
 func (im *importer) noteValues(l *line, t textTest) {
 	im.noteUnmatched(l, t.unmatched)
+	if t.fileErr != nil {
+		im.note(l, "%v", t.fileErr)
+	}
 	for _, f := range t.copied {
 		im.note(l, "the names in %s are copied into the routes, because mqedge would read the line %s differently: import again "+
 			"after a change", convert.Quote(f.name), quoteValue(f.line))

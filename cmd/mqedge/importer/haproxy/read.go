@@ -3,7 +3,6 @@ package haproxy
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
+// maxSize limits each configuration file, address list and map, and the values of all variables together.
 const maxSize = 16 << 20
 
 // line is a keyword with its arguments.
@@ -65,24 +65,36 @@ func contents(file string) ([]byte, error) {
 	return convert.Text(data), err
 }
 
-func rawContents(file string, limit int) ([]byte, error) {
-	f, err := os.Open(file)
-	if err == nil {
-		defer f.Close()
-		var data []byte
-		if data, err = io.ReadAll(io.LimitReader(f, int64(limit)+1)); err == nil && len(data) > limit {
-			return nil, fmt.Errorf("%s: the file exceeds the maximum of %d MiB", file, limit>>20)
-		} else if err == nil {
-			return data, nil
-		}
+func rawContents(file string, limit int64) ([]byte, error) {
+	data, err := textfile.ReadAtMost(file, limit)
+	if err != nil {
+		return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))
 	}
-	return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))
+	return data, nil
+}
+
+// fileContent is the result of reading a file.
+type fileContent struct {
+	data []byte
+	err  error
+}
+
+// readList returns the content of an address list or a map. It reads each file once, although the rules are parsed many times, because a
+// second read of a pipe would look like an empty list.
+func (im *importer) readList(name string) ([]byte, error) {
+	content, known := im.lists[name]
+	if !known {
+		content.data, content.err = rawContents(im.File(name), maxSize)
+		im.lists[name] = content
+	}
+	return content.data, content.err
 }
 
 type reader struct {
 	file             string
 	order            int               // The number of lines so far, in all files.
 	env              map[string]string // The variables from setenv and presetenv.
+	expandedSize     int               // The bytes that have replaced variables so far.
 	sections         []*section
 	current          *section // The section of the next line.
 	macros           []*line
@@ -298,6 +310,9 @@ func (r *reader) split(text string) (words []string, comment string, unset []str
 			value, n, missing, err := r.variable(text[i:])
 			if err != nil {
 				return nil, "", nil, err
+			}
+			if r.expandedSize += len(value); r.expandedSize > maxSize { // Each setenv A "$A$A" doubles the length.
+				return nil, "", nil, fmt.Errorf("its variables exceed the maximum of %d MiB", maxSize>>20)
 			}
 			if missing != "" {
 				unset = append(unset, missing)

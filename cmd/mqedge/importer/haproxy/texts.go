@@ -42,6 +42,7 @@ type textTest struct {
 	oddlySpelledHost string       // A host name that HAProxy matches only in an unusual spelling. See [comparison.oddSpelling].
 	unmatched        []unmatched  // The values that never match in HAProxy, such as *.example.com, where * is not a wildcard.
 	copied           []copiedFile // The files whose lines were copied into patterns, because mqedge would read them differently.
+	fileErr          error        // Why a file makes the test untranslatable, or nil.
 }
 
 // merge returns a test that matches the values of both tests, which must be about the same text. For example, it combines the values in
@@ -124,7 +125,11 @@ func (r *ruleReader) parseTextTest(words []string) (t textTest) {
 		return textTest{}
 	}
 	for _, f := range files {
-		t = t.merge(r.importer.testOfFile(f))
+		ofFile := r.importer.testOfFile(f)
+		if ofFile.fileErr != nil {
+			return ofFile
+		}
+		t = t.merge(ofFile)
 	}
 	return t
 }
