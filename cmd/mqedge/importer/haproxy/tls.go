@@ -196,6 +196,7 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 	file := im.resolvePath(name, "crt-base")
 	data, err := contents(file)
 	if err != nil {
+		im.noteStricter(b.line, "crt-list: %v", err) // Unlike the next note, it also appears if the bind has no other certificate.
 		im.noteLooser(b.line, "crt-list: cannot read %s, whose options may require client certificates: "+
 			"run the import on a host that has this file", convert.Quote(file))
 		return nil

@@ -42,3 +42,9 @@ func TestHugeTLSFilesAreRefusedWithoutBeingRead(t *testing.T) {
 		}
 	}
 }
+
+func TestACertificateListAboveItsLimitIsReportedWithThatLimit(t *testing.T) {
+	huge := fileWith(t, "")
+	must.Succeed(t, os.Truncate(huge, maxSize+1))
+	wantImport(t, tlsListenWith("", "crt-list "+huge)+"listen plain\n bind :1883\n server a 10.0.0.1:1883\n", "the limit of 16 MiB")
+}

@@ -73,13 +73,14 @@ func directives() []row {
 			proxy_next_upstream_timeout proxy_socket_keepalive proxy_ssl_certificate proxy_ssl_certificate_key proxy_ssl_crl proxy_ssl_name
 			proxy_ssl_server_name proxy_ssl_trusted_certificate proxy_ssl_verify ssl ssl_certificate ssl_certificate_key ssl_ciphers
 			ssl_client_certificate ssl_conf_command ssl_crl ssl_protocols ssl_trusted_certificate ssl_verify_client ssl_verify_depth
-			ssl_dhparam ssl_ecdh_curve ssl_session_tickets ssl_buffer_size`, ""},
+			ssl_dhparam ssl_ecdh_curve ssl_session_tickets ssl_buffer_size proxy_ssl_verify_depth`, ""},
 		{translated, inStream, `mqtt mqtt_preread proxy_protocol proxy_protocol_timeout proxy_protocol_version proxy_ssl proxy_timeout ssl_alpn
 			ssl_handshake_timeout ssl_preread`, ""},
 		{translated, inHTTP, `location internal client_header_timeout real_ip_header real_ip_recursive proxy_read_timeout proxy_set_header
 			ssl_reject_handshake grpc_pass grpc_bind grpc_connect_timeout grpc_next_upstream grpc_next_upstream_timeout grpc_next_upstream_tries
 			grpc_read_timeout grpc_set_header grpc_socket_keepalive grpc_ssl_certificate grpc_ssl_certificate_key grpc_ssl_crl grpc_ssl_name
-			grpc_ssl_server_name grpc_ssl_trusted_certificate grpc_ssl_verify proxy_pass_request_body proxy_pass_request_headers`, ""},
+			grpc_ssl_server_name grpc_ssl_trusted_certificate grpc_ssl_verify grpc_ssl_verify_depth proxy_pass_request_body
+			proxy_pass_request_headers`, ""},
 		{translated, inUpstream, "server hash ip_hash least_conn least_time random sticky resolver", ""},
 
 		// Settings of the nginx process.
@@ -106,8 +107,8 @@ func directives() []row {
 		{harmless, inServers, "ssl_password_file proxy_ssl_password_file grpc_ssl_password_file", "mqedge cannot read encrypted keys: decrypt the file with openssl pkey, and restrict its permissions"},
 		{featureLost, inServers, "ssl_stapling", "skipped, because mqedge does not support OCSP stapling"},
 		{harmless, inServers, "ssl_stapling_file ssl_stapling_responder ssl_stapling_verify", ""},
-		{harmless, inServers, `proxy_ssl_session_reuse proxy_ssl_protocols proxy_ssl_ciphers proxy_ssl_conf_command proxy_ssl_verify_depth grpc_ssl_session_reuse
-			grpc_ssl_protocols grpc_ssl_ciphers grpc_ssl_conf_command grpc_ssl_verify_depth`, "skipped, because mqedge uses its own " +
+		{harmless, inServers, `proxy_ssl_session_reuse proxy_ssl_protocols proxy_ssl_ciphers proxy_ssl_conf_command grpc_ssl_session_reuse
+			grpc_ssl_protocols grpc_ssl_ciphers grpc_ssl_conf_command`, "skipped, because mqedge uses its own " +
 			"secure TLS defaults for connections to endpoints"},
 		{harmless, inServers, `ssl_early_data ssl_ocsp_cache ssl_ocsp_responder ssl_certificate_cache ssl_certificate_compression ssl_key_log
 			proxy_ssl_certificate_cache proxy_ssl_key_log grpc_ssl_certificate_cache grpc_ssl_key_log ssl_dyn_rec_enable`, ""},

@@ -211,11 +211,13 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 		}
 	}
 	if depth := im.soleDirective(s, "ssl_verify_depth"); depth != nil {
-		im.noteLooser(depth, "mqedge verifies every certificate in a chain, but does not limit the chain's length, "+
-			"so it also accepts clients with more intermediate CAs")
+		im.noteLooser(depth, unlimitedDepth+"clients with more intermediate CAs")
 	}
 	return ""
 }
+
+// unlimitedDepth begins the notes about ssl_verify_depth and its variants for endpoints.
+const unlimitedDepth = "mqedge verifies every certificate in a chain, but does not limit the chain's length, so it also accepts "
 
 // upstreamTLS imports the TLS settings for connections to endpoints. enabledBy is the directive that turns TLS on, and prefix is proxy_ssl
 // or grpc_ssl.
@@ -241,6 +243,9 @@ func (im *importer) upstreamTLS(s, enabledBy *directive, prefix string, t *targe
 	if crl := im.soleDirective(s, prefix+"_crl"); crl != nil && verified {
 		im.noteLooser(crl, "mqedge does not check revocation lists for endpoints, so it connects to an endpoint even if its certificate is "+
 			"revoked")
+	}
+	if depth := im.soleDirective(s, prefix+"_verify_depth"); depth != nil && verified {
+		im.noteLooser(depth, unlimitedDepth+"endpoints with more intermediate CAs")
 	}
 	if convert.IsHost(name) {
 		u.ServerName = name

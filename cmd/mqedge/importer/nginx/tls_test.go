@@ -33,3 +33,9 @@ func TestSkippedVerifyDepthIsLooser(t *testing.T) {
 	wantImport(t, tlsServerWith(depth+"ssl_verify_client on;"), "more intermediate CAs. The listener is left out", "!client_auth")
 	wantImport(t, tlsServerWith(depth), "!more intermediate CAs", "0.0.0.0:8883")
 }
+
+func TestTheVerifyDepthOfEndpointsIsLooserIfTheyAreVerified(t *testing.T) {
+	const server = "stream { server { listen 1883; proxy_pass a.example:8883; proxy_ssl on; proxy_ssl_verify_depth 2; proxy_ssl_verify "
+	wantImport(t, server+"on; } }", "endpoints with more intermediate CAs")
+	wantImport(t, server+"off; } }", "!more intermediate CAs")
+}
