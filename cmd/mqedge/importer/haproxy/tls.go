@@ -61,6 +61,7 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 	if missing := im.MissingCRL(&t); missing != "" && needsCRLs {
 		im.noteLooser(b.line, "%s", missing)
 	}
+	im.NoteOversizedFiles(b.line.place(), &t)
 	return &t, ""
 }
 

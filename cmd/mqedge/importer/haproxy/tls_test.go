@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -39,6 +40,9 @@ func TestHugeTLSFilesAreRefusedWithoutBeingRead(t *testing.T) {
 		}
 		if got := fmt.Sprint(result.Problems, result.Notes); !strings.Contains(got, "larger than 256 MiB") {
 			t.Errorf("%s: the report is %s, want the limit", options, got)
+		}
+		if result.Ports[0].Served == convert.AsBefore {
+			t.Errorf("%s: the port is served as before", options)
 		}
 	}
 }

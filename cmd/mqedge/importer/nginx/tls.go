@@ -46,6 +46,7 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 	if why := im.clientCertificates(s, &t); why != "" {
 		return nil, why
 	}
+	im.NoteOversizedFiles(certificates[0].place(), &t)
 	return &t, ""
 }
 

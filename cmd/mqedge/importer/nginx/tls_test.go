@@ -1,6 +1,12 @@
 package nginx
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/must"
+)
 
 func tlsServerWith(directives string) string {
 	return "stream { server { listen 8883 ssl; ssl_certificate c.pem; ssl_certificate_key k.pem; proxy_pass 10.0.0.1:1883; " + directives + " } }"
@@ -38,4 +44,12 @@ func TestTheVerifyDepthOfEndpointsIsLooserIfTheyAreVerified(t *testing.T) {
 	const server = "stream { server { listen 1883; proxy_pass a.example:8883; proxy_ssl on; proxy_ssl_verify_depth 2; proxy_ssl_verify "
 	wantImport(t, server+"on; } }", "endpoints with more intermediate CAs")
 	wantImport(t, server+"off; } }", "!more intermediate CAs")
+}
+
+func TestAKeyAboveTheLimitGetsANote(t *testing.T) {
+	huge := filepath.Join(t.TempDir(), "key.pem")
+	must.Succeed(t, os.WriteFile(huge, nil, 0o600))
+	must.Succeed(t, os.Truncate(huge, 257<<20)) // The file is sparse.
+	wantImport(t, "stream { server { listen 8883 ssl; ssl_certificate c.pem; ssl_certificate_key "+huge+"; proxy_pass a:1883; } }",
+		"ssl_certificate: stricter than before: "+huge+" exceeds the maximum of 256 MiB")
 }
