@@ -11,8 +11,12 @@ import (
 type guard struct {
 	refused     convert.Addresses
 	certificate bool     // The client needs a verified certificate.
-	host        string   // The required host, or "" for any.
+	host        string   // The required host, or "" for any. For a redirect, it may be a wildcard such as *.example.com.
 	notHosts    []string // The refused hosts.
+}
+
+func (g guard) admitsAll() bool {
+	return g.refused.Empty() && !g.certificate && g.host == "" && g.notHosts == nil
 }
 
 // guardFromIfs translates the "if" blocks that only refuse, in a server or in a location and its server. The audit reports any other "if"

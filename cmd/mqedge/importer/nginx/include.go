@@ -68,7 +68,8 @@ func (a *assembler) include(d *directive, files []crossplane.Config) error {
 	block := d.parent
 	for _, f := range files {
 		if err := a.count(f.File); err != nil {
-			return fmt.Errorf("%s: include: %w, counting a file each time that it is included: include files less often", d, err)
+			return fmt.Errorf("%s: include: %w, counting a file each time that it is included: include files less often, or import "+
+				"without a large blocklist, and name its addresses in deny_file afterwards", d, err)
 		}
 		first := len(block.block)
 		a.including = append(a.including, f.File)

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
@@ -38,10 +39,15 @@ func (a audit) checkDenyLists(block *directive) {
 		default: // The file may have a whole geo or map.
 			applies = slices.ContainsFunc(in.content, func(d *directive) bool { return d.refusesListed && a.visited[d] })
 		}
-		if applies {
-			a.noteLooser(in.by, "%s", in.note())
-			a.server.denyLists = append(a.server.denyLists, in.by)
+		if !applies {
+			continue
 		}
+		if len(a.proxying) == 0 { // A server that only redirects admits nobody to an endpoint.
+			a.noteLost(in.by, "updates of this list", "%s", in.note())
+		} else {
+			a.noteLooser(in.by, "%s", in.note())
+		}
+		a.server.denyLists = append(a.server.denyLists, in.by)
 	}
 }
 
@@ -92,13 +98,16 @@ func (in inclusion) deniesAddresses() bool {
 	if len(in.content) == 0 {
 		return in.isNamedAsDenyList() && in.by.parent.name != "upstream"
 	}
-	return slices.ContainsFunc(in.content, func(d *directive) bool { return d.name == "deny" && d.listsAddress() && d.file == in.file })
+	return slices.ContainsFunc(in.content, func(d *directive) bool {
+		endsAllowList := strings.HasSuffix(strings.Join(d.args, " "), "/0") // Such a range means the same as "all".
+		return d.name == "deny" && d.listsAddress() && !endsAllowList && d.file == in.file
+	})
 }
 
 // These match the usual names of access lists and their directories.
 var (
-	denyListName  = regexp.MustCompile(`(?i)deny|denied|block|blacklist|(\b|_|2)(bans?|banned|banlist)(\b|_)`)
-	otherListName = regexp.MustCompile(`(?i)allow|whitelist|(\b|_|2)acls?(\b|_)`)
+	denyListName  = regexp.MustCompile(`(?i)deny|denied|blocked|blocklist|block[-_]?ips?(\b|_)|blacklist|(\b|_|2)(bans?|banned|banlist)(\b|_)`)
+	otherListName = regexp.MustCompile(`(?i)allow|block|whitelist|(\b|_|2)acls?(\b|_)`)
 )
 
 // name returns the file's name with its directory, as far as the include spells that out.

@@ -30,6 +30,8 @@ type webRoute struct {
 	refuses  bool
 	access   *access // nil means that the server's rules apply.
 	guard    guard
+
+	skippedIfs []*directive // The "if" blocks before a server's redirect that refuse by a condition that guard cannot hold.
 }
 
 // readLocations reads the locations of a site (an http server block) into routes, in the order in which nginx tries them. secure means that

@@ -56,7 +56,7 @@ func (im *importer) redirectListener(server *directive, listens []listen) {
 
 // redirectsAll reports whether a site redirects every request to https.
 func (s *site) redirectsAll() bool {
-	return len(s.routes) == 1 && s.routes[0].location == s.server && s.routes[0].guard.host == ""
+	return len(s.routes) == 1 && s.routes[0].location == s.server && s.routes[0].guard.admitsAll() && s.healthPath == ""
 }
 
 // noteRedirect adds the notes about a route of a site that redirects.
@@ -66,14 +66,34 @@ func (im *importer) noteRedirect(s *site, r webRoute) {
 			"the redirect target %s is not imported: mqedge redirects to the host, path and query of the request",
 			convert.Quote(r.redirect.url))
 	}
-	root := r.redirect.from.parent
-	if replacesOtherLocations := r.location == s.server && root.name == "location"; !replacesOtherLocations {
-		return
+	if strings.HasPrefix(r.guard.host, "*") {
+		im.noteLost(r.redirect.from.parent, "the exact condition",
+			"the condition becomes %s, so mqedge also redirects the names that have several labels in place of the *", r.guard.host)
 	}
+	for _, d := range r.skippedIfs {
+		im.noteLost(d, "this condition", "mqedge cannot test this condition, so it redirects these requests instead of refusing them")
+	}
+	if s.otherHostsGetFiles && im.isDefaultServer(s) {
+		im.noteStricter(s.server, "mqedge serves no files, so it refuses the requests for hosts that server_name does not list")
+	}
+	if root := r.redirect.from.parent; r.location == s.server && root.name == "location" {
+		im.noteReplacedLocations(s, root)
+	}
+}
+
+// noteReplacedLocations adds the notes about the locations that [rootRedirect] has passed over.
+func (im *importer) noteReplacedLocations(s *site, root *directive) {
 	for _, location := range locations(s.server) {
-		if location != root {
+		switch {
+		case location == root:
+		case isWellKnown(location):
 			im.noteStricter(location, "mqedge serves no files, so requests for this location are redirected too; if it serves ACME "+
 				"challenges, certificate renewal will fail: keep nginx for this port, and remove mqedge's listener for it")
+		case location.args[0] != "=":
+			im.noteStricter(location, "%s becomes websocket.health_path, which is an exact path, so longer ones are redirected",
+				convert.Quote(s.healthPath))
+		case len(actions(s.server)) > 0:
+			im.noteLost(location, "conditions for this path", "%s becomes websocket.health_path, to which no if applies", convert.Quote(s.healthPath))
 		}
 	}
 }
@@ -84,56 +104,11 @@ func (im *importer) keepsHost(s *site, r webRoute) bool {
 	if r.redirect.namesRequestHost() || r.redirect.host == r.guard.host {
 		return true
 	}
-	isDefault := slices.ContainsFunc(s.listens, func(l listen) bool { return slices.Contains(im.familiesAt(l.addressKey()).defaults(), s) })
-	return !isDefault && slices.Equal(serverNames(s.server), []string{r.redirect.host})
+	return !im.isDefaultServer(s) && slices.Equal(serverNames(s.server), []string{r.redirect.host})
 }
 
-// serverRedirects returns the routes of a server that does nothing but redirect to https, or nil. It follows nginx, which runs the server's
-// own actions before it looks for a location.
-func serverRedirects(server *directive) (routes []webRoute) {
-	for _, d := range actions(server) {
-		r := webRoute{location: server, redirect: firstRedirect(d)}
-		switch condition := strings.Join(d.args, " "); {
-		case parseRedirect(d) != nil:
-			return append(routes, webRoute{location: server, redirect: parseRedirect(d)})
-		case d.name == "return" && isRefusal(statusOf(server)):
-			return routes
-		case r.redirect == nil:
-			return nil
-		case condition == "$scheme = http" || condition == "$scheme != https":
-			return append(routes, r)
-		case len(d.args) == 3 && strings.HasPrefix(condition, "$host = ") && isNormalHost(d.args[2]): // certbot writes one for each name.
-			r.guard.host = d.args[2]
-			routes = append(routes, r)
-		default:
-			return nil
-		}
-	}
-	if hasNoContent := locations(server) == nil && server.inherited("root") == nil; hasNoContent {
-		return routes
-	}
-	if root := rootRedirect(server); root != nil {
-		return append(routes, webRoute{location: server, redirect: root})
-	}
-	return nil
-}
-
-// rootRedirect returns the redirect of the location for all paths, or nil if another location decides about some of them. It ignores
-// /.well-known locations that serve the files of ACME challenges.
-func rootRedirect(server *directive) (found *redirect) {
-	for _, location := range locations(server) {
-		match := strings.Join(location.args, " ")
-		passes := has(location, "proxy_pass") || has(location, "grpc_pass") || has(location, "fastcgi_pass")
-		switch {
-		case refusesAll(location):
-			return nil
-		case match == "/" || match == "^~ /":
-			found = firstRedirect(location)
-		case passes || !strings.Contains(match, "/.well-known"):
-			return nil
-		}
-	}
-	return found
+func (im *importer) isDefaultServer(s *site) bool {
+	return slices.ContainsFunc(s.listens, func(l listen) bool { return slices.Contains(im.familiesAt(l.addressKey()).defaults(), s) })
 }
 
 // setRedirectPort takes a listener's redirect_port from a redirect, unless an earlier route redirects. It must be called before the

@@ -1,6 +1,13 @@
 package nginx
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/golden"
+	"github.com/mqedge/mqedge/internal/test/must"
+)
 
 const (
 	toHTTPS      = "return 301 https://$host$request_uri;"
@@ -31,12 +38,18 @@ func TestARedirectGetsOnlyTheRequestsThatNginxRedirects(t *testing.T) {
 		"if ($host != a.example) { return 444; } " + root:      "routes: - {host: a.example, redirect: https} - {refuse: true}",
 		"if ($remote_addr = 10.0.0.1) { return 403; } " + root: "deny: [10.0.0.1/32]",
 
+		"if ($host != a.example) { return 444; } " + toHTTPS:      "routes: - {host: a.example, redirect: https} - {refuse: true}",
+		"if ($host = b.example) { return 444; } " + toHTTPS:       "routes: - {host: b.example, refuse: true} - {redirect: https}",
+		"if ($remote_addr = 10.0.0.1) { return 403; } " + toHTTPS: "deny: [10.0.0.1/32]",
+		toHTTPS + " if ($host != a.example) { return 444; }":      redirectsAll,
+
+		"server_name a.example b.example; root /srv; " + certbot:      staysInNginx,
+		"server_name a.example; location / { root /srv; } " + certbot: staysInNginx,
 		"return 404; " + toHTTPS:                                      "!redirect",
 		"location / { internal; " + toHTTPS + " }":                    "!redirect: https",
 		"return 200 https://$host$request_uri;":                       staysInNginx,
 		"if ($scheme = https) { " + toHTTPS + " }":                    staysInNginx,
 		"if ($host ~ ^www) { " + toHTTPS + " } return 404;":           staysInNginx,
-		"if ($request_method = POST) { return 405; } " + toHTTPS:      staysInNginx,
 		"rewrite ^/old https://b.example/ permanent; " + toHTTPS:      staysInNginx,
 		"rewrite ^ https://$host$request_uri? permanent; return 404;": staysInNginx,
 		"location / { if ($arg_a) { return 403; } " + toHTTPS + " }":  staysInNginx,
@@ -86,4 +99,52 @@ func TestARedirectToTheOnlyHostOfAServerNeedsNoNote(t *testing.T) {
 	}
 	wantImport(t, second("a.example"), "!"+lostTarget)
 	wantImport(t, second("a.example b.example"), lostTarget)
+}
+
+const certbotWildcard = `if ($host ~ ^[^.]+\.b\.example$) { ` + toHTTPS + " } "
+
+func certbotIf(name string) string { return "if ($host = " + name + ") { " + toHTTPS + " } " }
+
+func TestAnOrdinaryRedirectServerIsImportedWithItsDifferences(t *testing.T) {
+	const (
+		root   = "location / { " + toHTTPS + " } "
+		acme   = "location /.well-known/acme-challenge/ { root /srv; } "
+		health = "location /health { return 200 ok; } "
+		onlyA  = "routes: - {host: a.example, redirect: https} - {refuse: true}"
+	)
+	certbot := "server_name a.example; " + certbotIf("a.example")
+	for _, c := range []struct{ directives, yaml, port, note string }{
+		{certbot + "location / { return 404; }", onlyA, "as before", ""},
+		{certbot + "root /srv; location / { return 404; }", onlyA, "as before", ""},
+		{certbot + "root /srv;", onlyA, "differently server", "hosts that server_name does not list"},
+		{certbot + acme, onlyA, "differently server", "hosts that server_name does not list"},
+		{certbotWildcard + "return 404;", `*.b.example`, "differently without the exact condition", "several labels"},
+		{"if ($request_method = POST) { return 405; } " + toHTTPS, redirectsAll, "differently without this condition", "instead of refusing"},
+		{health + root, "health_path: /health", "differently location", "longer ones are redirected"},
+		{acme + health + root, "health_path: /health", "differently location location", "certificate renewal will fail"},
+		{"location = /health { return 200; } " + root, "health_path: /health", "as before", ""},
+		{certbot + "location = /up { return 200; } " + root, "health_path: /up", "differently without conditions for this path", "no if applies"},
+	} {
+		t.Run(c.directives, func(t *testing.T) {
+			text := "http {\nserver { listen 80;\n" + strings.ReplaceAll(c.directives, "} ", "}\n") + " } }"
+			wantImport(t, text, "redirect: https", c.yaml)
+			golden.Ports(t, must.Value(importText(t, text, convert.Options{}))(t), "80 "+c.port, c.note)
+		})
+	}
+}
+
+func TestAServerThatRedirectsAllItsNamesGetsNoFurtherRoute(t *testing.T) {
+	for _, second := range []string{
+		"server_name b.example; " + certbotIf("b.example") + "return 404;",
+		"server_name b.example; " + certbotIf("b.example") + toHTTPS,
+		"server_name b.example; root /srv; " + certbotIf("b.example"),
+		"server_name b.example *.b.example; " + certbotWildcard + certbotIf("b.example") + "return 404;",
+		"server_name www.b.example; " + certbotWildcard + "return 404;",
+	} {
+		text := plainSite("server_name a.example; " + certbotIf("a.example") + "return 404; } server { listen 80; " + second)
+		wantImport(t, text, "b.example, redirect: https}", "!b.example, refuse", "!serves no files")
+		if result := must.Value(importText(t, text, convert.Options{}))(t); result.Problems != nil {
+			t.Errorf("%s: the check finds %v", second, result.Problems)
+		}
+	}
 }

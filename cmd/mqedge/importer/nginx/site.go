@@ -29,6 +29,8 @@ type site struct {
 	unreachable   bool   // It has no name and is not the default server.
 	staysInNginx  bool   // mqedge cannot replace it, for example because it serves files.
 	refusedAt     string // The address of the listener that now refuses its clients, or "".
+
+	otherHostsGetFiles bool // It redirects all its names. As a default server, nginx also serves files to other hosts.
 }
 
 // readSites finds the sites of an http block, and those that share an address.
@@ -45,9 +47,10 @@ func (im *importer) readSites(http *directive) {
 		s := &site{server: server, settings: server, listens: im.parseListensQuietly(server)}
 		s.hasGRPC = slices.ContainsFunc(locations(server), func(l *directive) bool { return has(l, "grpc_pass") })
 		secure := slices.ContainsFunc(s.listens, func(l listen) bool { return l.ssl })
-		if redirects := serverRedirects(server); redirects != nil && !secure {
-			s.routes = redirects
-		} else if importable := im.readLocations(s, secure); !importable {
+		if !secure {
+			s.routes = im.serverRedirects(s)
+		}
+		if importable := s.routes != nil || im.readLocations(s, secure); !importable {
 			s.staysInNginx, s.routes = true, nil
 		}
 		if !s.staysInNginx && has(server, "listen") {

@@ -140,6 +140,7 @@ func (im *importer) siteRoutes(s *listenerSite, hosts []string, l *configs.Liste
 		denied.Source = s.deny
 		l.Routes = append(l.Routes, refusing(denied))
 	}
+	unredirected := slices.Clone(hosts)
 	for i, r := range s.routes {
 		match, rules := wholeSite, s.accessOf(r)
 		match.Path = r.paths
@@ -168,6 +169,12 @@ func (im *importer) siteRoutes(s *listenerSite, hosts []string, l *configs.Liste
 		if reachable {
 			im.addLocationRoute(r, &served, l)
 		}
+		if r.location == s.server && hosts != nil { // After the redirects of all hosts, further routes would be unreachable.
+			unredirected = slices.DeleteFunc(unredirected, func(host string) bool { return slices.Contains(served.Host, host) })
+			if len(unredirected) == 0 {
+				return
+			}
+		}
 		// Finally refuse the location's remaining requests, if a later route could wrongly serve them.
 		matchesWholeSite := r.paths == nil && (!r.isMQTT || l.Protocol == "mqtt_ws")
 		restricted := rules.allow != nil || needsCert || r.guard.host != ""
@@ -187,11 +194,12 @@ func (im *importer) siteRoutes(s *listenerSite, hosts []string, l *configs.Liste
 	l.Routes = append(l.Routes, refusing(wholeSite))
 }
 
-// forHosts narrows a route to some host names. ok is false if the route matches none of them.
+// forHosts narrows a route to some host names or wildcards. ok is false if the route matches none of them.
 func forHosts(r configs.Route, names ...string) (narrowed configs.Route, ok bool) {
 	if r.Host != nil {
-		patterns := route.NewPatterns(r.Host)
-		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !patterns.Match(name) })
+		own, wanted := route.NewPatterns(r.Host), route.NewPatterns(names)
+		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Host, names))))
+		names = slices.DeleteFunc(all, func(name string) bool { return !own.Match(name) || !wanted.Match(name) })
 	}
 	r.Host = names
 	return r, len(names) > 0
