@@ -40,7 +40,7 @@ func (im *importer) recordOriginal(frontend *section) {
 	if frontend.skipped {
 		lostRules = im.computedRules(frontend)
 	}
-	lostBackends := im.possibleBackends(lostRules)
+	lostBackends := im.possibleBackends(frontend, lostRules)
 	backends, frontendEvidence := append(im.usableBackends(frontend), lostBackends...), ruleEvidence(frontend)
 	brokers := slicesx.Filter(backends, func(b *section) bool {
 		evidence := im.backendEvidence(b)
@@ -86,14 +86,15 @@ func (im *importer) recordOriginal(frontend *section) {
 
 // possibleBackends returns the backends with servers that some use_backend lines with a computed name may choose. Unless a line has a
 // readable map, only the text before its first % narrows them down.
-func (im *importer) possibleBackends(rules []*line) (found []*section) {
+func (im *importer) possibleBackends(frontend *section, rules []*line) (found []*section) {
 	for _, l := range rules {
 		prefix, _, _ := strings.Cut(l.arg(1), "%")
 		_, isMap := im.readMap(l)
 		mapped := im.backendNames(l)
 		for name, b := range im.backends {
 			mayChoose := strings.HasPrefix(name, prefix) && (!isMap || slices.Contains(mapped, name))
-			if mayChoose && b.kind == "backend" && !b.isDisabledOrEmpty() {
+			fitsMode := b.http() || !frontend.http() // HAProxy closes an HTTP request that names a backend in mode tcp.
+			if mayChoose && fitsMode && b.kind == "backend" && !b.isDisabledOrEmpty() {
 				found = append(found, b)
 			}
 		}

@@ -1,7 +1,9 @@
 package haproxy
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"net/netip"
 	"regexp"
@@ -236,8 +238,11 @@ func (r *ruleReader) parseSources(l *line, values []string) []aclTest {
 			if err == nil {
 				files = append(files, addressFile{l, wordAt(values, i), len(from) == 0})
 			} else {
+				if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+					err = fmt.Errorf("%w: run the import on a host that has this file, so that its addresses are imported", err)
+				}
 				if l != nil {
-					r.importer.note(l, "%v: run the import on a host that has this file, so that its addresses are imported", err)
+					r.importer.note(l, "%v", err)
 				}
 				addUnresolved("-f " + wordAt(values, i))
 			}

@@ -86,7 +86,7 @@ func TestAWebSiteWithHTTP2BesideGRPCIsReportedAsLost(t *testing.T) {
 		"use_backend portal unless " + isCall + "\n default_backend calls":                                     noRoute,
 		"use_backend calls if " + isCall + "\n use_backend portal if { path_beg /app }\n default_backend site": noRoute,
 		"use_backend portal if { hdr(upgrade) -i websocket }\n default_backend calls":                          noRoute,
-		"use_backend calls if { path_beg /shop. }\n default_backend portal":                                    "If portal serves a web site",
+		"use_backend calls if { path_beg /shop. }\n default_backend portal":                                    "If backend portal serves a web site",
 	} {
 		wantImport(t, "defaults\n mode http\nfrontend f\n bind :8080\n "+rules+backends, want, "!leads to backend calls")
 	}

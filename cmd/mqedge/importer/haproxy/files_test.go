@@ -72,7 +72,7 @@ func TestAListOrMapAboveItsLimitIsRefusedWithThatLimit(t *testing.T) {
 		"http-request deny if { hdr(host) -f " + shortLines + " }": "maximum of 4000000 lines",
 		"use_backend %[hdr(host),map(" + shortLines + ")]":         "maximum of 500000 lines",
 	} {
-		wantImport(t, webWith(rule, ""), limit, "looser than before")
+		wantImport(t, webWith(rule, ""), limit, "looser than before", "!a host that has this file")
 	}
 }
 

@@ -46,6 +46,7 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 				if !s.skipped {
 					im.reportRisks(im.affectingSections(s)...)
 				}
+				im.onlyRedirects = false
 			})
 			im.recordOriginal(s)
 		}
@@ -97,6 +98,7 @@ type importer struct {
 	globalSpans       []convert.Span
 	specificBinds     []bindPort // See [importer.checkWildcards].
 	wildcardIPv4Binds []bindPort // The binds of 0.0.0.0.
+	onlyRedirects     bool       // The listeners that are being imported pass no request to a backend.
 
 	backends          map[string]*section // Includes listen sections.
 	resolvers         map[string]*section
@@ -123,7 +125,14 @@ func (im *importer) noteStricter(l *line, format string, args ...any) {
 
 // noteLooser reports that, because of a line, mqedge could serve clients that HAProxy refuses. The frontend that is being imported is then
 // left out, unless the operator accepts the risk. For a risk that does not depend on the frontend, see [line.addRisk].
+//
+// A listener that only redirects admits nobody to a backend, so there an inexact rule is merely a difference.
 func (im *importer) noteLooser(l *line, format string, args ...any) {
+	if im.onlyRedirects && (l.isRule() || l.begins("acl")) {
+		im.noteLost(l, "this rule", "mqedge cannot keep applying this rule exactly, so it may redirect requests to https that HAProxy "+
+			"refuses or answers in another way")
+		return
+	}
 	im.Looser(l.place(), format, args...)
 }
 
@@ -184,12 +193,13 @@ func (im *importer) importFrontend(f *section) {
 	f.chosenBackends = map[*section]bool{}
 	binds := im.parseBinds(f)
 	if f.httpsRedirectLine() != nil {
-		binds = im.addRedirectListeners(f, binds)
+		im.onlyRedirects = true
+		if binds = im.addRedirectListeners(f, binds); len(binds) == 0 {
+			return
+		}
+		im.onlyRedirects = false
 	}
 	b, why := im.mainBackend(f)
-	if len(binds) == 0 && f.httpsRedirectLine() != nil {
-		return
-	}
 	if b == nil {
 		im.skip(f, "left out, because %s", why)
 		im.noteComputedBackendNames(f)

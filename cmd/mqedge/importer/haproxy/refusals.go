@@ -83,8 +83,8 @@ func (r rule) conditionText() string {
 
 // noteInexact adds notes about the tests of a rule whose patterns match more or fewer texts than in HAProxy.
 func (im *importer) noteInexact(r rule) {
-	if r.action == "return" || r.action == "use-service" {
-		im.noteStricter(r.line, "HAProxy answers these requests itself, and mqedge refuses them")
+	if r.answers() && !r.isHealthCheck {
+		im.noteStricter(r.line, ownAnswerNote)
 	}
 	for _, term := range r.condition.terms {
 		for _, l := range term {
@@ -116,6 +116,7 @@ func (im *importer) noteInexact(r rule) {
 }
 
 const (
+	ownAnswerNote     = "HAProxy answers these requests itself, and mqedge refuses them"
 	widerPatternsNote = "mqedge supports only * wildcards, and %s matches more than the original expression"
 	exactCaseNote     = "mqedge matches paths case-sensitively, so this applies only to %s"
 	spaceInSampleNote = "this test never matched as intended, because HAProxy reads the words after the space in its sample as values, " +

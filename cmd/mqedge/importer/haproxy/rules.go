@@ -15,7 +15,12 @@ type rule struct {
 	accept    bool
 	rewrites  bool // The rule neither accepts nor refuses, but changes the path.
 	condition condition
+
+	isHealthCheck bool // Its path has become the listener's health_path, which precedes all routes.
 }
+
+// answers reports whether HAProxy itself produces the response to the requests that match.
+func (r rule) answers() bool { return r.action == "return" || r.action == "use-service" }
 
 // ruleList is a list of rules of one kind. The first match decides; without a match the client is accepted.
 type ruleList []rule
@@ -142,7 +147,11 @@ func (r *ruleReader) parseRules(s *section, words ...string) ruleList {
 		if action == "redirect" {
 			r.noteRedirect(parsed)
 		}
-		if isHealthCheck := r.importAsHealthPath(action, args, parsed.condition); !isHealthCheck {
+		if parsed.answers() && parsed.nonAddressExprs() == nil && !l.returnsError() { // Other conditions get their notes later.
+			r.importer.noteStricter(l, ownAnswerNote)
+		}
+		parsed.isHealthCheck = r.importAsHealthPath(parsed, args)
+		if _, isPrefix := parsed.condition.solePath(); !parsed.isHealthCheck || isPrefix { // Longer paths must not reach a backend.
 			list = append(list, parsed)
 		}
 	}

@@ -104,11 +104,12 @@ func (s *section) redirects() bool {
 
 // answersItself reports whether a section serves some requests without a server: with a redirect, a fixed response or a page of HAProxy.
 func (s *section) answersItself() bool {
-	isNoRefusal := func(l *line) bool {
-		return !strings.Contains(l.text(), " status 4") && !strings.Contains(l.text(), " status 5")
-	}
 	return s.redirects() || s.ownLines("stats") != nil || s.ownLines("http-request", "use-service") != nil ||
-		slices.ContainsFunc(s.ownLines("http-request", "return"), isNoRefusal)
+		slices.ContainsFunc(s.ownLines("http-request", "return"), func(l *line) bool { return !l.returnsError() })
+}
+
+func (l *line) returnsError() bool {
+	return strings.Contains(l.text(), " status 4") || strings.Contains(l.text(), " status 5")
 }
 
 func (s *section) http() bool { return s.last("mode").arg(1) == "http" }

@@ -212,7 +212,7 @@ func (im *importer) setGRPCOptions(b *section, u *configs.Upstream, traffic traf
 		return
 	}
 	im.note(b.head, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
-	im.noteStricter(b.head, "%s. "+onlyCalls, convert.OwnAuthority, convert.Quote(b.name))
+	im.noteStricter(b.head, "%s. "+onlyCalls, convert.OwnAuthority, "backend "+convert.Quote(b.name))
 	if timeoutLine != nil {
 		im.note(timeoutLine, "for gRPC it is %s", convert.NoCallTimeout)
 	}

@@ -135,31 +135,50 @@ func isPath(text string) bool {
 	return strings.HasPrefix(text, "/") && !strings.ContainsFunc(text, func(c rune) bool { return c <= ' ' || c > '~' || c == '?' || c == '#' })
 }
 
-// importAsHealthPath sets health_path and returns true if a rule answers the health checks of load balancers.
-func (r *ruleReader) importAsHealthPath(action string, args []string, c condition) bool {
+// importAsHealthPath sets health_path and returns true if a rule answers the health checks of load balancers. A listener has only one such
+// path, and /.well-known is for other purposes, such as ACME challenges.
+func (r *ruleReader) importAsHealthPath(each rule, args []string) bool {
 	status := slices.Index(args, "status")
-	if !readsRequests(r.listener) || action != "return" || status >= 0 && wordAt(args, status+1) != "200" {
+	if !readsRequests(r.listener) || each.action != "return" || status >= 0 && wordAt(args, status+1) != "200" {
 		return false
 	}
-	path := c.solePath()
-	if !isPath(path) {
+	path, isPrefix := each.condition.solePath()
+	isTaken := r.listener.WebSocket.HealthPath != "" && r.listener.WebSocket.HealthPath != path
+	if !isPath(path) || isTaken || strings.HasPrefix(path, "/.well-known") {
 		return false
 	}
 	r.listener.WebSocket.HealthPath = path
+	if isPrefix {
+		r.importer.noteStricter(each.line, "%s becomes websocket.health_path, which is an exact path, so longer ones are refused", path)
+	}
+	if hasOwnResponse(args) {
+		r.importer.noteLost(each.line, "this response", "%s becomes websocket.health_path, where mqedge sends its own response", path)
+	}
 	return true
 }
 
+// hasOwnResponse reports whether the arguments of a return rule give the response a header, or another body than "ok".
+func hasOwnResponse(args []string) bool {
+	for i, word := range args {
+		isText := word == "string" || word == "lf-string"
+		if isText && !strings.EqualFold(wordAt(args, i+1), "ok") || slices.Contains([]string{"file", "lf-file", "errorfile", "errorfiles", "hdr"}, word) {
+			return true
+		}
+	}
+	return false
+}
+
 // solePath returns PATH if the whole condition is "if { path PATH }", also with path_beg, and otherwise "".
-func (c condition) solePath() string {
+func (c condition) solePath() (path string, isPrefix bool) {
 	isSingleTest := len(c.terms) == 1 && len(c.terms[0]) == 1 && len(c.terms[0][0].tests) == 1
 	if !isSingleTest || c.unless || c.terms[0][0].negated {
-		return ""
+		return "", false
 	}
 	words := strings.Fields(c.terms[0][0].tests[0].nonAddressExpr)
 	if len(words) != 2 || words[0] != "path" && words[0] != "path_beg" {
-		return ""
+		return "", false
 	}
-	return words[1]
+	return words[1], words[0] == "path_beg"
 }
 
 // importSetSrc imports a rule such as "http-request set-src hdr(x-forwarded-for) if { src 10.0.0.0/8 }", whose peers go into
