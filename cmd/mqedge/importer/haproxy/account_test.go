@@ -129,7 +129,8 @@ func TestAComputedNameInModeHTTPHidesNoBrokerInModeTCP(t *testing.T) {
 	text := strings.ReplaceAll("frontend m; bind :1883; default_backend emqx; backend emqx; server a 10.0.0.1:1883;"+
 		"frontend w; mode http; bind :80; use_backend web if { path_beg /a }; use_backend %[req.hdr(host),lower];"+
 		"backend web; mode http; server a 10.0.0.1:3000", ";", "\n")
-	if result := must.Value(importText(t, text, acceptingAll()))(t); strings.Contains(strings.Join(result.Messages(true), " "), "reach a broker") {
+	result := must.Value(importText(t, text, acceptingAll()))(t)
+	if strings.Contains(strings.Join(result.Messages(true), " "), "reach a broker") {
 		t.Error(result.Notes)
 	}
 }

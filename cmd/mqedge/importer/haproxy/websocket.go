@@ -160,8 +160,8 @@ func (r *ruleReader) importAsHealthPath(each rule, args []string) bool {
 // hasOwnResponse reports whether the arguments of a return rule give the response a header, or another body than "ok".
 func hasOwnResponse(args []string) bool {
 	for i, word := range args {
-		isText := word == "string" || word == "lf-string"
-		if isText && !strings.EqualFold(wordAt(args, i+1), "ok") || slices.Contains([]string{"file", "lf-file", "errorfile", "errorfiles", "hdr"}, word) {
+		isOtherText := (word == "string" || word == "lf-string") && !strings.EqualFold(wordAt(args, i+1), "ok")
+		if isOtherText || slices.Contains([]string{"file", "lf-file", "errorfile", "errorfiles", "hdr"}, word) {
 			return true
 		}
 	}

@@ -93,7 +93,8 @@ func (im *importer) noteReplacedLocations(s *site, root *directive) {
 			im.noteStricter(location, "%s becomes websocket.health_path, which is an exact path, so longer ones are redirected",
 				convert.Quote(s.healthPath))
 		case len(actions(s.server)) > 0:
-			im.noteLost(location, "conditions for this path", "%s becomes websocket.health_path, to which no if applies", convert.Quote(s.healthPath))
+			im.noteLost(location, "conditions for this path", "%s becomes websocket.health_path, to which no if applies",
+				convert.Quote(s.healthPath))
 		}
 	}
 }
