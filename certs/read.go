@@ -8,8 +8,8 @@ import (
 	"github.com/mqedge/mqedge/internal/permission"
 )
 
-// maxFileSize is well above the size of a CRL with a million entries (about 40 MiB). It keeps a wrong path from exhausting memory.
-const maxFileSize = 256 << 20
+// MaxFileSize is well above the size of a CRL with a million entries (about 40 MiB). It keeps a wrong path from exhausting memory.
+const MaxFileSize = 256 << 20
 
 type file struct {
 	name string
@@ -36,8 +36,8 @@ func openFile(name string) (*os.File, error) {
 		return nil, unreadable(name, err)
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("cannot read %s: it is not a regular file", name)
-	case info.Size() > maxFileSize:
-		return nil, fmt.Errorf("cannot read %s: it is larger than %d MiB: check the path", name, maxFileSize>>20)
+	case info.Size() > MaxFileSize:
+		return nil, fmt.Errorf("cannot read %s: it is larger than %d MiB: check the path", name, MaxFileSize>>20)
 	}
 	f, err := os.Open(name)
 	if err != nil {
