@@ -82,10 +82,11 @@ func (r *reloader[M]) reload() error {
 	if err := r.replace(); err != nil {
 		return err
 	}
+	isInvalid := func(c presentedChain) bool { return c.expiries.firstInvalid(time.Now()) != nil }
 	switch withheld := r.failure(); {
 	case withheld != nil:
 		r.log.Error("changed certificate is not valid now; the previous certificate stays in use", "name", r.name, "error", withheld)
-	case previousErr != nil:
+	case previousErr != nil && !slices.ContainsFunc(r.chains, isInvalid):
 		r.log.Info("TLS files are valid again and in use", "name", r.name)
 	default:
 		r.log.Info("changed TLS files are in use", "name", r.name)

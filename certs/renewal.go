@@ -54,7 +54,10 @@ func withheldError(chains []presentedChain, now time.Time) error {
 	for _, c := range chains {
 		if invalid := c.withheld.firstInvalid(now); invalid != nil {
 			_, message, _ := invalid.Check(now)
-			return fmt.Errorf("%s: put a valid certificate into the file, or reload mqedge to use this one anyway", message)
+			if now.Before(invalid.NotBefore) {
+				return fmt.Errorf("%s; mqedge will switch to it at that time: if that is too late, check the clock of this host", message)
+			}
+			return fmt.Errorf("%s: replace it before the next reload, restart or upgrade, which would put it into use", message)
 		}
 	}
 	return nil
