@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -407,6 +408,36 @@ func TestAnAnswerThatIsCompressedIsAFailure(t *testing.T) {
 		err := r.conn.Invoke(ctx, hook.Method{Version: hook.V2, Hook: hook.ClientConnected}.Path(), &q, &reply)
 		if wantCode(t, err, codes.Unavailable); !strings.Contains(err.Error(), "compressed") {
 			t.Error(err)
+		}
+	})
+}
+
+func TestHugeErrorTextsOfOneClientEndNoOtherCallAndEjectNoServer(t *testing.T) {
+	bubble(t, setup{general: true}, func(t *testing.T, r *rig, p *provider) {
+		finish := make(chan struct{})
+		p.answers(func(_ context.Context, h received, request []byte) ([]byte, error) {
+			if h.path == "/shop.Stock/Watch" {
+				<-finish
+				return nil, nil
+			}
+			return nil, grpcstatus.Error(codes.InvalidArgument, string(request))
+		})
+		watched := make(chan error)
+		go func() {
+			_, err := r.invoke("/shop.Stock/Watch", []byte("stock"))
+			watched <- err
+		}()
+		synctest.Wait()
+		for range 5 {
+			_, err := r.invoke("/shop.Stock/Put", bytes.Repeat([]byte("x"), 70_000))
+			wantCode(t, err, codes.InvalidArgument)
+		}
+		_, err := r.invoke("/shop.Stock/Put", bytes.Repeat([]byte("x"), 2<<20)) // The server obeys the limit that mqedge has announced.
+		wantCode(t, err, codes.Internal)
+		close(finish)
+		wantCode(t, <-watched, codes.OK)
+		if !r.pool.InUse(r.pool.Members()[0].ID) {
+			t.Error("the server was ejected")
 		}
 	})
 }

@@ -19,7 +19,7 @@ func TestTheDecodersCacheDoesNotChangeTheResult(t *testing.T) {
 		var block bytes.Buffer
 		enc := hpack.NewEncoder(&block)
 		known := internedHeaders{}
-		cached, plain := newDecoder(16<<10, &known), hpack.NewDecoder(tableSize, nil)
+		cached, plain := newDecoder(16<<10, maxClientBlock, &known), hpack.NewDecoder(tableSize, nil)
 		for n := range 300 {
 			block.Reset()
 			if r.IntN(40) == 0 {
@@ -64,7 +64,7 @@ func TestHeadersThatRepeatAreOne(t *testing.T) {
 	first, second := fields(), fields()
 	var seen []*Header
 	for range 2 { // connections
-		d := newDecoder(16<<10, &known)
+		d := newDecoder(16<<10, maxClientBlock, &known)
 		d.decode(first)
 		for range 2 {
 			h, err := d.decode(second)
@@ -87,7 +87,7 @@ func TestAMalformedHeaderIsNotTakenForAnother(t *testing.T) {
 	literal := func(name, value string) []byte {
 		return appendText(appendText([]byte{0}, name), value)
 	}
-	bad, good := newDecoder(16<<10, &known), newDecoder(16<<10, &known)
+	bad, good := newDecoder(16<<10, maxClientBlock, &known), newDecoder(16<<10, maxClientBlock, &known)
 	if h, _ := bad.decode(literal("a", "b\x00c\x00d")); h.malformed == "" {
 		t.Fatal("a NUL is no mistake")
 	}

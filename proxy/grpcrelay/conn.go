@@ -78,10 +78,10 @@ type sender interface {
 // Arguments of pump.
 const allFrames, singleFrame = false, true
 
-func (c *conn) open(g *Group, w Writer, r role) {
+func (c *conn) open(g *Group, w Writer, r role, maxBlock int) {
 	*c = conn{
 		group: g, writer: w, role: r,
-		enc: newEncoder(), dec: newDecoder(g.options.MaxHeaderList, &g.interned),
+		enc: newEncoder(), dec: newDecoder(g.options.MaxHeaderList, maxBlock, &g.interned),
 		sendWindow: defaultWindow, initialWindow: defaultWindow, maxFrame: maxFrame,
 		recvWindow: int64(g.options.ConnWindow),
 	}

@@ -114,10 +114,10 @@ func (c *conn) handleHeaderBlock(f frame) error {
 	if c.headerBlockStreamID == 0 {
 		return connError{codeProtocol, "CONTINUATION without HEADERS"}
 	}
-	if len(c.block)+len(f.body) > maxBlockSize {
+	if len(c.block)+len(f.body) > c.dec.maxBlock {
 		return errBlockTooLarge
 	}
-	if c.continuations++; c.continuations > maxContinuations {
+	if c.continuations++; c.continuations > c.dec.maxBlock/minAverageFrame {
 		return connError{codeEnhanceYourCalm, "a header block has too many frames"}
 	}
 	c.block = append(c.block, f.body...)

@@ -19,6 +19,7 @@ type decoder struct {
 	key      []byte  // Its fields, concatenated as the key for interned.
 	size     int     // Its size so far.
 	limit    int     // Options.MaxHeaderList
+	maxBlock int     // maxClientBlock or maxProviderBlock
 }
 
 // internedHeaders gives equal headers of all connections the same *Header, so that an encoder caches a single block for them.
@@ -40,8 +41,15 @@ const (
 	maxCachedBlocks    = 256  // per decoder or encoder
 	maxInterned        = 4096
 	maxCachedBlockSize = 512
-	maxBlockSize       = 64 << 10 // encoded, in all its frames together
-	maxContinuations   = 64       // per block
+)
+
+// Limits of a header block, which is encoded and may span several frames. A block beyond Options.MaxHeaderList fails only its call, but must
+// still be decoded. A provider has the higher limit, because its connection carries the calls of many clients, and because an error text
+// may quote a whole request.
+const (
+	maxClientBlock   = 64 << 10
+	maxProviderBlock = 1 << 20
+	minAverageFrame  = 1 << 10 // Bounds the number of frames in a block.
 )
 
 // A header that is too large to be decoded ends its connection, because the dynamic table is then undefined.
@@ -50,8 +58,8 @@ var (
 	errFieldTooLarge = connError{codeCompression, "a header field is too large"}
 )
 
-func newDecoder(limit int, interned *internedHeaders) decoder {
-	return decoder{limit: limit, interned: interned}
+func newDecoder(limit, maxBlock int, interned *internedHeaders) decoder {
+	return decoder{limit: limit, maxBlock: maxBlock, interned: interned}
 }
 
 // decode decodes a complete block. After an error the connection must be closed, because HPACK's dynamic table is then undefined.
@@ -61,7 +69,7 @@ func (d *decoder) decode(block []byte) (*Header, error) {
 	}
 	if d.hpack == nil {
 		d.hpack = hpack.NewDecoder(tableSize, d.add)
-		d.hpack.SetMaxStringLength(maxBlockSize)
+		d.hpack.SetMaxStringLength(d.maxBlock)
 		d.cache = make(map[string]*Header)
 	}
 	h := &Header{contentLength: unknownLength, grpcStatus: noGRPCStatus}
@@ -94,12 +102,15 @@ func (d *decoder) decode(block []byte) (*Header, error) {
 	return h, nil
 }
 
-// add is called by hpack for each field. It drops the fields beyond d.limit. Decoding continues, because they may change the table.
+// add is called by hpack for each field. It drops the fields beyond d.limit, except for grpc-status. Decoding continues, because they may
+// change the table.
 func (d *decoder) add(f hpack.HeaderField) {
 	d.size += int(f.Size())
 	if d.size > d.limit {
 		d.header.tooLarge = true
-		return
+		if f.Name != "grpc-status" || d.header.hasGRPCStatus() {
+			return
+		}
 	}
 	d.key = append(append(append(append(d.key, f.Name...), 0), f.Value...), 0)
 	if f.Sensitive {

@@ -197,7 +197,7 @@ func (f *forward) finish(o Outcome, providerTrailers *Header) {
 	switch {
 	case c.ended || c.statusDecided: // The result is not needed.
 	case streamingResponse && o.Cancelled: // The canceller also ends the call.
-	case streamingResponse && providerTrailers == nil:
+	case streamingResponse && !o.FromProvider: // The response has broken off.
 		c.abort(status{o.Code, o.Text})
 	case streamingResponse:
 		c.respondWithTrailers(status{o.Code, o.Text}, providerTrailers)

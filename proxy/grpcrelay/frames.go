@@ -33,6 +33,7 @@ const (
 	settingMaxConcurrentStreams = 3
 	settingInitialWindowSize    = 4
 	settingMaxFrameSize         = 5
+	settingMaxHeaderListSize    = 6
 )
 
 const (

@@ -57,13 +57,15 @@ func (g *Group) Provider(w Writer, o ProviderOptions) *Provider {
 		o: o, streams: make(map[uint32]*forward), nextID: 1, maxStreams: maxStreamID,
 		openedAt: g.now(), lastReceived: g.now(),
 	}
-	p.conn.open(g, w, p)
+	p.conn.open(g, w, p, maxProviderBlock)
 	g.providers[p] = struct{}{}
 	p.markDirty()
 	p.out = append(p.out, preface...)
-	p.out = appendFrameHeader(p.out, 2*settingSize, frameSettings, noFlags, connStreamID)
+	p.out = appendFrameHeader(p.out, 3*settingSize, frameSettings, noFlags, connStreamID)
 	p.out = appendSetting(p.out, settingEnablePush, 0)
 	p.out = appendSetting(p.out, settingInitialWindowSize, uint32(g.providerStreamWindow()))
+	// A provider that obeys this setting fails a call with a larger header itself, and so keeps the connection.
+	p.out = appendSetting(p.out, settingMaxHeaderListSize, maxProviderBlock)
 	if more := g.options.ConnWindow - defaultWindow; more > 0 {
 		p.out = appendWindowUpdate(p.out, 0, int64(more))
 	}
@@ -88,6 +90,9 @@ func (p *Provider) FreeStreams() int {
 	}
 	return n
 }
+
+// MaxStreams returns the provider's MAX_CONCURRENT_STREAMS. It is very large if the provider has announced no limit.
+func (p *Provider) MaxStreams() int { return int(p.maxStreams) }
 
 // Unresponsive reports whether the connection has stopped taking calls because a PING was not acknowledged in time.
 func (p *Provider) Unresponsive() bool { return p.unresponsive }

@@ -2,6 +2,7 @@ package grpcrelay
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"google.golang.org/grpc/codes"
 )
@@ -11,19 +12,16 @@ import (
 
 // handleHeaders handles the response header, the trailers, or a trailers-only response.
 func (f *forward) handleHeaders(h *Header, endStream bool) {
-	if f.responseEnded = endStream; h.malformed != "" || h.tooLarge {
-		f.fail(status{codes.Internal, "the endpoint's response header is malformed or too large: " + h.malformed}, codeProtocol)
-		return
-	}
-	if f.header != nil {
-		if !endStream || h.pseudoBits != 0 {
-			f.fail(status{codes.Internal, "the endpoint's trailers are malformed"}, codeProtocol)
-			return
-		}
-		f.handleTrailers(h)
-		return
-	}
+	f.responseEnded = endStream
 	switch {
+	case h.malformed != "":
+		f.fail(status{codes.Internal, "the endpoint's response header is malformed: " + h.malformed}, codeProtocol)
+	case h.tooLarge:
+		f.handleTooLarge(h)
+	case f.header != nil && (!endStream || h.pseudoBits != 0):
+		f.fail(status{codes.Internal, "the endpoint's trailers are malformed"}, codeProtocol)
+	case f.header != nil:
+		f.handleTrailers(h)
 	case h.pseudoBits != pseudoStatus:
 		f.fail(status{codes.Internal, "the endpoint's response header is malformed"}, codeProtocol)
 	case h.status < 200:
@@ -45,6 +43,17 @@ func (f *forward) handleHeaders(h *Header, endStream bool) {
 			c.sendHeaders(h)
 		}
 	}
+}
+
+// handleTooLarge fails a call whose response header or trailers exceed Options.MaxHeaderList. An error keeps its code, because the client
+// may act on it, and because a provider that rejects a request at length is not broken.
+func (f *forward) handleTooLarge(h *Header) {
+	o := Outcome{Code: codes.Internal}
+	if isError := f.responseEnded && h.grpcStatus > int(codes.OK); isError {
+		o.Code, o.FromProvider = codes.Code(h.grpcStatus), true
+	}
+	o.Text = fmt.Sprintf("the endpoint's error text or metadata exceeds the proxy's maximum of %d bytes", f.call.group.options.MaxHeaderList)
+	f.cancel(codeCancel, o)
 }
 
 // handleData handles a DATA frame; size includes its padding.
