@@ -2,7 +2,9 @@ package exhook_test
 
 import (
 	"fmt"
+	"maps"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/mqedge/mqedge/exhook/hook"
@@ -39,4 +41,19 @@ func TestOnlySilentNodesLoseTheirLabelsAndNoCounterFalls(t *testing.T) {
 			time.Sleep(20 * time.Second)
 		}
 	})
+}
+
+func TestNodeLabelsHaveNoControlCharacters(t *testing.T) {
+	bubble(t, setup{}, func(t *testing.T, r *rig, _ *provider) {
+		path := hook.Method{Version: hook.V2, Hook: hook.ClientConnected}.Path()
+		for _, node := range []string{"a\x1b@h", "a\r@h", "a\u202e@h", "a\xff@h", "ä@h"} {
+			if _, err := r.invoke(path, request(hook.ClientConnected, "c", "", node)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		synctest.Sleep(time.Second)
+		if got, want := r.u.Stats().Nodes, map[string]uint64{"a\uFFFD@h": 4, "ä@h": 1}; !maps.Equal(got, want) {
+			t.Errorf("the calls by label are %v, want %v", got, want)
+		}
+	}, "client.connected")
 }
