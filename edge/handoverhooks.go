@@ -61,7 +61,7 @@ func (in *incomingHandover) prepare(ctx context.Context, p conns.Preparation) {
 	in.restoreHooks(p.Hooks)
 	for name, up := range in.current.Load().upstreams {
 		if up.calls != nil && !up.calls.carrier.AwaitProviders(ctx, p.Providers[name]) {
-			in.log.Warn("moving gRPC connections, although some hook servers that the previous process used are not ready in this process yet", "upstream", name)
+			in.log.Warn("moving gRPC connections, although some servers that the previous process used are not ready in this process yet", "upstream", name)
 		}
 	}
 }

@@ -11,12 +11,13 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/tlserror"
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// This file keeps one HTTP/2 connection (a *grpcrelay.Provider) open to each provider, which logs call a hook server or an endpoint. Each
-// dial takes a lease from the balancer's pool, and the lease's outcome tells the pool about the provider's health.
+// This file keeps the first HTTP/2 connection to each provider open. Each dial takes a lease from the balancer's pool, and the lease's
+// outcome tells the pool about the provider's health. additional.go opens more connections while the first is full.
 
 // healthUnchanged is the pool's neutral outcome: despite its name, Broken does not count as a failure.
 const healthUnchanged = balancer.Broken
@@ -25,7 +26,8 @@ const healthUnchanged = balancer.Broken
 type dialRequest struct {
 	provider *provider
 	lease    balancer.Lease
-	settings *Settings // The settings at the time of the request.
+	settings *Settings   // The settings at the time of the request.
+	beside   *connection // For an additional connection, the provider's first one. Otherwise nil.
 }
 
 // maintainConnection reports whether a provider's connection is ready and has the configured :authority. If not, it dials after the
@@ -54,10 +56,8 @@ func (s *providerSet) authorityChanged(p *provider) bool {
 // closeGracefully opens no more connections, and closes each one when its calls have ended.
 func (s *providerSet) closeGracefully() {
 	s.stopping = true
-	for _, p := range s.all {
-		if p.conn != nil {
-			p.conn.Drain()
-		}
+	for conn := range s.connections {
+		conn.Drain()
 	}
 }
 
@@ -80,7 +80,7 @@ func (s *providerSet) connect(p *provider) {
 	}
 	lease, _ := s.pool.Take(p.id) // A manually drained endpoint is dialled too. It gets the zero Lease, which does nothing.
 	select {
-	case s.dials <- dialRequest{p, lease, s.rules.Settings}:
+	case s.dials <- dialRequest{provider: p, lease: lease, settings: s.rules.Settings}:
 		p.dialling = true
 	default:
 		lease.Done(healthUnchanged)
@@ -122,21 +122,29 @@ func (s *providerSet) replaceable(p *provider) bool {
 	})
 }
 
-// connectionOpened makes a dialled connection the provider's current one. It takes no calls until it is ready.
-func (s *providerSet) connectionOpened(d dialRequest, conn *grpcrelay.Provider, took time.Duration) {
+// connectionOpened gives a dialled connection to its provider. The connection takes no calls until it is ready.
+func (s *providerSet) connectionOpened(d dialRequest, conn *connection, took time.Duration) {
+	s.connections[conn] = struct{}{}
+	if d.beside != nil {
+		s.additionalDialled(d, conn, nil)
+		return
+	}
 	p := d.provider
 	p.dialling = false
-	s.connections[conn] = struct{}{}
 	if p.removed || s.stopping {
 		d.lease.Done(healthUnchanged)
 		conn.Close()
 		return
 	}
 	p.conn, p.ready, p.hookLoadsDone, p.lease, p.dialDuration = conn, false, false, d.lease, took
-	p.settings, p.connUsed = d.settings, false
+	p.settings = d.settings
 }
 
 func (s *providerSet) dialFailed(d dialRequest, err error) {
+	if d.beside != nil {
+		s.additionalDialled(d, nil, err)
+		return
+	}
 	outcome := dial.Outcome(err)
 	if tlserror.Of(err).Has(tlserror.NoApplicationProtocol) {
 		// The cause is not wrapped, because the status would then show only the cause, without the remedy.
@@ -148,23 +156,25 @@ func (s *providerSet) dialFailed(d dialRequest, err error) {
 	s.backOff(d.provider, err)
 }
 
-// connectionChanged is called when a connection becomes ready, stops taking calls or is closed.
-func (s *providerSet) connectionChanged(p *provider, conn *grpcrelay.Provider) (becameReady bool) {
+// connectionChanged is called when a connection becomes ready, has a free stream again, stops taking calls or is closed.
+func (s *providerSet) connectionChanged(p *provider, conn *connection) {
 	s.wake()
 	if conn.Closed() {
 		delete(s.connections, conn)
+		s.budget.Release(budget.Call, conn.charge)
 	}
 	switch {
-	case p.conn != conn: // An earlier connection, which only finishes its calls.
+	case p.conn != conn:
+		if additional := p.additional.find(conn); additional != nil { // Any other connection only finishes its calls.
+			s.additionalChanged(p, additional)
+		}
 	case conn.Ready():
 		if !p.ready {
 			s.markReady(p)
-			return true
 		}
 	case p.ready || conn.Closed():
 		s.handleDisconnect(p, conn)
 	}
-	return false
 }
 
 func (s *providerSet) markReady(p *provider) {
@@ -172,15 +182,16 @@ func (s *providerSet) markReady(p *provider) {
 	p.lease.Established(p.dialDuration)
 	p.lease.Done(healthUnchanged) // Established has reported the success.
 	if !p.redialsAfterGoAway {    // GOAWAY is routine: an nginx in front of the provider sends it every 1,000 calls.
-		s.log.add(slog.LevelInfo, "connected to a hook server", "endpoint", p.addr)
+		s.log.add(slog.LevelInfo, "connected to "+s.rules.aProvider(), "endpoint", p.addr)
 	}
 	p.redialsAfterGoAway = false
 }
 
 // handleDisconnect reports the end of a connection to the pool, and reconnects: at once after GOAWAY, and otherwise with backoff.
-func (s *providerSet) handleDisconnect(p *provider, conn *grpcrelay.Provider) {
+func (s *providerSet) handleDisconnect(p *provider, conn *connection) {
 	lasted, wasReady := time.Since(p.readyChangedAt), p.ready
 	p.conn, p.ready, p.hookLoadsDone = nil, false, false
+	p.additional.drainAll()
 	clear(p.hookLoads)
 	clear(p.unimplemented)
 	err := conn.Err()
@@ -209,7 +220,7 @@ func (s *providerSet) handleDisconnect(p *provider, conn *grpcrelay.Provider) {
 		return
 	}
 	p.readyChangedAt = time.Now()
-	if graceful && (p.connUsed || lasted > renewAfter) {
+	if graceful && (conn.used || lasted > renewAfter) {
 		p.redialsAfterGoAway, p.dialAttempts, p.nextDialAt = true, 0, p.readyChangedAt
 		s.connect(p)
 		return
@@ -222,10 +233,10 @@ func (s *providerSet) handleDisconnect(p *provider, conn *grpcrelay.Provider) {
 }
 
 func (s *providerSet) logLost(p *provider, err error) {
-	s.log.add(slog.LevelInfo, "lost the connection to a provider", "endpoint", p.addr, "reason", err.Error())
+	s.log.add(slog.LevelInfo, "lost the connection to "+s.rules.aProvider(), "endpoint", p.addr, "reason", err.Error())
 }
 
-var errReadableGoAway = errors.New("the hook server closed the connection gracefully (GOAWAY)")
+var errReadableGoAway = errors.New("the server closed the connection gracefully (GOAWAY)")
 
 const (
 	// stableAfter is how long a connection must have lasted for the backoff to be reset.
@@ -251,6 +262,6 @@ func (s *providerSet) backOff(p *provider, err error) {
 	p.dialAttempts++
 	p.nextDialAt = time.Now().Add(backoff/2 + rand.N(backoff/2))
 	if p.dialAttempts == warnAtAttempt {
-		s.log.add(slog.LevelWarn, "cannot connect to a hook server", "endpoint", p.addr, "reason", fmt.Sprint(err))
+		s.log.add(slog.LevelWarn, "cannot connect to "+s.rules.aProvider(), "endpoint", p.addr, "reason", fmt.Sprint(err))
 	}
 }

@@ -2,7 +2,7 @@
 // server of the operator, for example to ask whether a client may log in. The code calls that server a provider, and the manual calls it a
 // hook server.
 //
-// Package edge has one [Upstream] for each gRPC upstream in the configuration. The Upstream keeps one connection to each provider, and
+// Package edge has one [Upstream] for each gRPC upstream in the configuration. The Upstream keeps a connection to each provider, and
 // chooses a provider for each call separately. Three other packages do the rest: grpcrelay speaks HTTP/2, carrier connects grpcrelay to the
 // sockets, and hook reads ExHook's messages.
 //
@@ -11,7 +11,7 @@
 //
 //   - An EMQX node asks for its list of hooks with OnProviderLoaded. That call goes to every provider, and EMQX gets the merged list in
 //     time even if providers are slow or down. A provider that connects later gets the node's OnProviderLoaded before any other call of
-//     that node. See load.go and registration.go.
+//     that node. See load.go, repeatload.go and registration.go.
 //   - OnProviderUnloaded is answered at once, because a stopping node accepts every password until it has the response. The providers get
 //     the call afterwards. See unload.go.
 //   - Every other call goes to one provider that has registered the call's hook. If no provider has registered the hook, EMQX gets a
@@ -25,7 +25,8 @@
 // # Where to start reading
 //
 // Upstream itself only connects its parts, which its struct lists. calls.go has the life of a call, and forwarded.go handles the end of
-// each attempt. retry.go decides whether a call is sent again. connection.go has the life of a connection to a provider.
+// each attempt. retry.go decides whether a call is sent again. connection.go has the life of the first connection to a provider, and
+// additional.go opens more while that connection has no free stream.
 //
 // All parts run in one event loop, so they need no lock. A new call is sent at once if a provider can take it. The loop ends each turn with
 // EndTurn in calls.go, which sends the queued calls that can be sent now. Work that may block runs in the goroutines of [Upstream.Run]:

@@ -23,11 +23,8 @@ import (
 const manyCalls = 512
 
 // gate is a provider that responds only to deciding hooks until it is opened.
-func gate(t *testing.T, in *pipes, options ...grpc.ServerOption) (*provider, chan struct{}) {
+func gate(t *testing.T, in *pipes) (*provider, chan struct{}) {
 	p := in.provider(t, "message.delivered", "message.publish", "client.authenticate")
-	p.options = options
-	p.kill()
-	p.start()
 	open := make(chan struct{})
 	p.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
 		if h.hook == hook.MessageDelivered || h.hook == hook.MessagePublish {
@@ -43,44 +40,37 @@ func gate(t *testing.T, in *pipes, options ...grpc.ServerOption) (*provider, cha
 }
 
 func TestAFloodOfMessagesDoesNotStarveAuthenticate(t *testing.T) {
-	for what, options := range map[string][]grpc.ServerOption{"the limits": nil, "the streams of the provider": {grpc.MaxConcurrentStreams(8)}} {
-		t.Run(what, func(t *testing.T) {
-			simulate(t, func(t *testing.T, in *pipes) {
-				a, open := gate(t, in, options...)
-				r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{Limits: exhook.Limits{Publish: 5, Notifying: 5}}}}, a)
-				r.mustLoad(node1)
-				var flood sync.WaitGroup
-				for i := range 20 {
-					flood.Go(func() {
-						if _, err := r.call(hook.MessageDelivered, fmt.Sprint(i), "t"); err != nil {
-							t.Error(err)
-						}
-					})
-					flood.Go(func() {
-						if _, err := r.call(hook.MessagePublish, fmt.Sprint(i), "t"); err != nil {
-							t.Error(err)
-						}
-					})
-				}
-				inFlight := 10
-				if options != nil {
-					inFlight = 6
-				}
-				testwait.Until(t, "as many as may be", func() bool { return r.status(a.addr).InFlight == inFlight && r.u.Status().Waiting == 40-inFlight })
-				for i := range 20 {
-					r.mustCall(hook.ClientAuthenticate, fmt.Sprint(i), "")
-				}
-				if n := len(a.got(hook.MessageDelivered, hook.MessagePublish)); n != inFlight {
-					t.Errorf("%d messages at the provider, want %d", n, inFlight)
-				}
-				close(open)
-				flood.Wait()
-				if n := len(a.got(hook.MessageDelivered, hook.MessagePublish)); n != 40 {
-					t.Errorf("%d messages at the provider", n)
+	simulate(t, func(t *testing.T, in *pipes) {
+		a, open := gate(t, in)
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{Limits: exhook.Limits{Publish: 5, Notifying: 5}}}}, a)
+		r.mustLoad(node1)
+		var flood sync.WaitGroup
+		for i := range 20 {
+			flood.Go(func() {
+				if _, err := r.call(hook.MessageDelivered, fmt.Sprint(i), "t"); err != nil {
+					t.Error(err)
 				}
 			})
-		})
-	}
+			flood.Go(func() {
+				if _, err := r.call(hook.MessagePublish, fmt.Sprint(i), "t"); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		const inFlight = 10
+		testwait.Until(t, "as many as may be", func() bool { return r.status(a.addr).InFlight == inFlight && r.u.Status().Waiting == 40-inFlight })
+		for i := range 20 {
+			r.mustCall(hook.ClientAuthenticate, fmt.Sprint(i), "")
+		}
+		if n := len(a.got(hook.MessageDelivered, hook.MessagePublish)); n != inFlight {
+			t.Errorf("%d messages at the provider, want %d", n, inFlight)
+		}
+		close(open)
+		flood.Wait()
+		if n := len(a.got(hook.MessageDelivered, hook.MessagePublish)); n != 40 {
+			t.Errorf("%d messages at the provider", n)
+		}
+	})
 }
 
 func TestCallsThatFindNoPlaceToWaitAreAnsweredAndTheOthersAtTheirDeadline(t *testing.T) {

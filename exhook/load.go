@@ -30,7 +30,7 @@ type incomingLoad struct {
 	problem  string // Why the call has failed, or "".
 }
 
-// outgoingLoad is the state of one node's OnProviderLoaded on one connection to a provider.
+// outgoingLoad is the state of one node's OnProviderLoaded at a provider, since the provider's first connection was opened.
 type outgoingLoad struct {
 	state        loadState
 	failures     int // In a row.
@@ -54,7 +54,7 @@ func (s loadState) hasResult() bool { return s > loadInFlight }
 // loadSucceeded once the other nodes' loads have ended, and loadInFlight until then.
 func (p *provider) loadState(n *node) loadState {
 	switch {
-	case n != nil && !n.dropped() && !n.unloaded():
+	case n.needsLoad():
 		return p.hookLoads[n.slot].state
 	case p.hookLoadsDone:
 		return loadSucceeded
@@ -124,6 +124,9 @@ func (l *loader) sendDueLoads(p *provider, now time.Time) {
 func (l *loader) reloadAll() {
 	for _, p := range l.providers.all {
 		clear(p.hookLoads)
+		for conn := range p.connections {
+			clear(conn.loads)
+		}
 		p.hookLoadsDone = false
 		if p.ready {
 			l.sendDueLoads(p, time.Now())
@@ -143,19 +146,32 @@ func (l *loader) sendLoad(p *provider, n *node) {
 
 // call sends a provider the OnProviderLoaded or OnProviderUnloaded of a node, in the ExHook version that was negotiated with it.
 func (l *loader) call(p *provider, n *node, h hook.Hook, request []byte, done func(grpcrelay.Response)) error {
-	return l.callIn(p, hook.Method{Version: p.versions.negotiatedFor(l.rules.preferredVersion(n.version)), Hook: h}, request, done)
+	return l.callOn(l.providers.requestStream(p, nil), l.methodFor(p, n, h), request, done)
 }
 
-// callIn is like call, but in the version of m.
-func (l *loader) callIn(p *provider, m hook.Method, request []byte, done func(grpcrelay.Response)) error {
+// methodFor returns a hook's method in the version that was negotiated with a provider for the calls of a node.
+func (l *loader) methodFor(p *provider, n *node, h hook.Hook) hook.Method {
+	return hook.Method{Version: p.versions.negotiatedFor(l.rules.preferredVersion(n.version)), Hook: h}
+}
+
+// callOn is like call, for a given connection and method. It fails if conn is nil, which means that no stream is free.
+func (l *loader) callOn(conn *connection, m hook.Method, request []byte, done func(grpcrelay.Response)) error {
+	if conn == nil {
+		return grpcrelay.ErrNotReady
+	}
 	calls := l.rules.Calls
-	return p.conn.Call(grpcrelay.OwnCall{
+	err := conn.Call(grpcrelay.OwnCall{
 		Header: l.rules.ownHeader, Path: m.Path(), Message: request, Timeout: loadTimeout,
 		Done: func(r grpcrelay.Response) {
+			conn.loaderCalls--
 			r.Text = calls.Redact(r.Text)
 			done(r)
 		},
 	})
+	if err == nil {
+		conn.loaderCalls++
+	}
+	return err
 }
 
 // handleLoadResponse handles a provider's response to OnProviderLoaded, which was sent in the offered version.
@@ -173,6 +189,9 @@ func (l *loader) handleLoadResponse(p *provider, n *node, offered hook.Version, 
 		l.recordVersion(p, preferred, offered)
 		specs = n.broker.Complete(specs, p.hookSpecs[preferred]) // The response for an old node must not remove newer nodes' hooks.
 		l.recordHooks(p, preferred, specs)
+		for conn := range p.connections {
+			l.repeatLoads(p, conn)
+		}
 	} else {
 		l.handleLoadFailure(p, n, r)
 	}

@@ -75,6 +75,17 @@ func (n *pipes) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return l.DialContext(ctx)
 }
 
+// dialOnce returns a function that is like dial the first time, and then fails.
+func (n *pipes) dialOnce() func(context.Context, string) (net.Conn, error) {
+	var dialled atomic.Bool
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		if dialled.Swap(true) {
+			addr = nobody
+		}
+		return n.dial(ctx, addr)
+	}
+}
+
 func (l *pipeListener) Close() error {
 	l.in.mu.Lock()
 	delete(l.in.at, l.addr)

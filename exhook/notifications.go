@@ -65,6 +65,7 @@ type notification struct {
 	hasFailed       bool // In this process, even if the failure was not counted.
 	inFlightAtSend  int  // The provider's hook calls in flight when it was sent.
 	provider        *provider
+	conn            *connection // The connection of its latest attempt.
 	lease           balancer.Lease
 	sentVersion     hook.Version
 	done            func(grpcrelay.Response)
@@ -196,9 +197,9 @@ func (ns *notificationSender) sendNext(q *clientQueue) bool {
 func (ns *notificationSender) sendTo(q *clientQueue, p *provider, lease balancer.Lease) bool {
 	n := q.first
 	n.provider, n.lease, q.inFlight = p, lease, true
-	p.beginCall(&n.requirements)
+	n.conn = ns.providers.beginCall(p, &n.requirements)
 	n.inFlightAtSend, n.sentVersion = p.hookCallsInFlight, p.versions.negotiatedFor(n.version)
-	err := p.conn.Call(grpcrelay.OwnCall{
+	err := n.conn.Call(grpcrelay.OwnCall{
 		Header: n.header, Path: hook.Method{Version: n.sentVersion, Hook: n.hook}.Path(), Message: n.message,
 		Timeout: deliveryTimeout, Done: n.done,
 	})

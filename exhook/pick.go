@@ -159,7 +159,7 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 			return busy
 		}
 		return p.availabilityWhileUnready(need.maxWait())
-	case p.conn.FreeStreams() == 0 || s.full(p, need):
+	case s.full(p, need) || s.requestStream(p, need.node) == nil:
 		return busy
 	case need.competingCalls > 0 && !s.belowShare(p, need.priority, need.competingCalls):
 		return busy
@@ -211,7 +211,7 @@ func (p *provider) availabilityWhileUnready(maxWait time.Duration) availability 
 func (s *providerSet) hasCapacity(prio priority) bool {
 	need := &requirements{class: prio.class(), priority: prio}
 	for _, p := range s.all {
-		if p.ready && p.conn.FreeStreams() > 0 && !s.full(p, need) {
+		if p.ready && !s.full(p, need) && s.requestStream(p, need.node) != nil {
 			return true
 		}
 	}
@@ -231,16 +231,5 @@ func (s *providerSet) full(p *provider, need *requirements) bool {
 		return true
 	}
 	c := need.class
-	if c == nonHookClass {
-		return false
-	}
-	if p.inFlightByClass[c] >= s.rules.maxInFlight[c] || p.atLimit(need.priority) {
-		return true
-	}
-	if c == authClass {
-		return false
-	}
-	// A quarter of the streams is reserved for authenticate and authorize.
-	streams := p.conn.InFlight() + p.conn.FreeStreams()
-	return p.inFlightByClass[publishClass]+p.inFlightByClass[otherHookClass] >= max(streams/4*3, 1)
+	return c != nonHookClass && (p.inFlightByClass[c] >= s.rules.maxInFlight[c] || p.atLimit(need.priority))
 }

@@ -1,12 +1,13 @@
 package exhook
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/beat"
-	"github.com/mqedge/mqedge/proxy/grpcrelay"
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // providerSet has one provider (gRPC server) for each member of a pool, and picks the provider for a call. It belongs to the event loop.
@@ -15,6 +16,7 @@ type providerSet struct {
 	log       *eventLog
 	pool      *balancer.Pool
 	hooks     *hookTable
+	budget    *budget.Budget
 	dials     chan dialRequest // [Upstream.Run] receives them and dials.
 	tickPacer *beat.Pacer      // Schedules [Upstream.tick].
 
@@ -22,15 +24,16 @@ type providerSet struct {
 	all               []*provider // in the order of endpoints
 	emptySince        time.Time   // When the pool lost its last endpoint.
 	byID              map[balancer.EndpointID]*provider
-	connections       map[*grpcrelay.Provider]struct{} // Each key is one connection. Those of removed providers stay while they have calls.
-	providersToSkip   []balancer.EndpointID            // Scratch buffer of pick.
-	stalledAt         time.Time                        // When all providers last seemed to hang. Timeouts just after that eject none.
-	poolChanged       <-chan struct{}                  // From pool.Changed. It tells syncDrains when to look at the pool again.
+	connections       map[*connection]struct{} // All open connections, including those that only finish their calls.
+	providersToSkip   []balancer.EndpointID    // Scratch buffer of pick.
+	stalledAt         time.Time                // When all providers last seemed to hang. Timeouts just after that eject none.
+	poolChanged       <-chan struct{}          // From pool.Changed. It tells syncDrains when to look at the pool again.
 	stopping          bool
 	shouldRetryQueues bool // A queued call may be sendable now.
+	connectionsWanted bool // Some provider's additional.wanted is set.
 }
 
-// provider is an endpoint of the pool with its current connection. Earlier connections stay open until their calls have ended.
+// provider is an endpoint of the pool with its current connections. Earlier connections stay open until their calls have ended.
 type provider struct {
 	id      balancer.EndpointID
 	addr    string
@@ -39,12 +42,12 @@ type provider struct {
 	drained   bool      // It is drained manually, so it gets no calls.
 	enabledAt time.Time // When its latest drain ended.
 
-	conn               *grpcrelay.Provider // Nil while disconnected, and after GOAWAY.
-	ready              bool                // conn takes calls
-	hookLoadsDone      bool                // The initial OnProviderLoaded calls on conn have all succeeded or failed.
+	conn               *connection // The first connection. It is nil while the provider is disconnected, and after GOAWAY.
+	additional         additionalConnections
+	ready              bool // conn takes calls
+	hookLoadsDone      bool // The initial OnProviderLoaded calls on conn have all succeeded or failed.
 	dialling           bool
 	redialsAfterGoAway bool           // Set until that reconnect succeeds or fails.
-	connUsed           bool           // conn has carried a call
 	settings           *Settings      // The latest settings for which conn is known to be valid; see maintainConnection.
 	lease              balancer.Lease // Tells the pool whether conn became ready.
 	dialDuration       time.Duration
@@ -89,10 +92,15 @@ type provider struct {
 // hasRegisteredHooks reports whether the provider has registered hooks for the calls of a version, on this connection or an earlier one.
 func (p *provider) hasRegisteredHooks(v hook.Version) bool { return p.wantedHooks[v] != nil }
 
-func (p *provider) beginCall(need *requirements) {
+// beginCall counts a call at a provider that pick has returned, and returns the connection for it.
+func (s *providerSet) beginCall(p *provider, need *requirements) *connection {
 	p.addInFlight(need, 1)
 	p.totalCalls++
-	p.connUsed = true
+	conn := cmp.Or(s.requestStream(p, need.node), p.conn)
+	if !conn.used {
+		conn.used, p.additional.err = true, nil // A new connection works.
+	}
+	return conn
 }
 
 func (p *provider) addInFlight(need *requirements, change int) {
@@ -147,6 +155,7 @@ func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 		}
 		p.removed = true
 		p.lease.Done(healthUnchanged)
+		p.additional.drainAll()
 		if conn := p.conn; conn != nil {
 			p.conn = nil
 			conn.Drain()
@@ -160,7 +169,7 @@ func sameEndpoints(a, b []balancer.Member) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// resetSlot clears one node's entry in every provider's hookLoads. An OnProviderLoaded in flight is kept, unless the node is gone.
+// resetSlot clears one node's entry in the loads of every provider and connection. An OnProviderLoaded in flight is kept, unless the node is gone.
 func (s *providerSet) resetSlot(slot int, nodeIsGone bool) {
 	for _, p := range s.all {
 		for len(p.hookLoads) <= slot {
@@ -168,6 +177,11 @@ func (s *providerSet) resetSlot(slot int, nodeIsGone bool) {
 		}
 		if nodeIsGone || p.hookLoads[slot].state != loadInFlight {
 			p.hookLoads[slot] = outgoingLoad{}
+		}
+		for conn := range p.connections {
+			if slot < len(conn.loads) && (nodeIsGone || conn.loads[slot] != loadInFlight) {
+				conn.loads[slot] = loadNotSent
+			}
 		}
 	}
 }

@@ -60,11 +60,10 @@ func (ns *notificationSender) handleResponse(n *notification, r grpcrelay.Respon
 func (ns *notificationSender) classify(now time.Time, n *notification, r grpcrelay.Response) result {
 	p := n.provider
 	res := result{kind: resultRejected, code: r.Code, text: r.Text}
-	closed := p.conn == nil || !p.conn.Ready()
 	switch {
 	case r.Code == codes.OK:
 		res.kind = resultOK
-	case r.Unprocessed, closed && r.Code == codes.Unavailable:
+	case r.Unprocessed, !n.conn.Ready() && r.Code == codes.Unavailable:
 		res.kind = resultInconclusive
 	default:
 		res.fromProvider = isHandlerError(r.Code) || r.Code == codes.ResourceExhausted

@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// A provider (a gRPC server, "hook server" in logs) that keeps failing is ejected, and then gets calls only as a last resort. But a call
+// A provider (a gRPC server, such as a hook server) that keeps failing is ejected, and then gets calls only as a last resort. But a call
 // can also fail because of its request, a short deadline or overload. This file decides which failures count against the provider.
 
 // result is the classified outcome of one attempt to call a provider.
@@ -74,7 +74,7 @@ func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result
 		res.kind = c.classifyTimeout(o.Took)
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
 		res.kind = c.classifyTimeout(o.Took)
-		res.code, res.text = codes.DeadlineExceeded, "the hook server did not answer in time"
+		res.code, res.text = codes.DeadlineExceeded, "the server did not answer in time"
 	case o.Cancelled, o.OverBudget: // OverBudget: mqedge had no memory for the response.
 		res.kind = resultInconclusive
 	case o.Code == codes.OK:
@@ -284,7 +284,7 @@ func (s *providerSet) reportFailure(p *provider, method string, res result) {
 	f.method, f.failure = method, failure{res.code, res.text}
 	f.count++
 	if now := time.Now(); now.Sub(f.loggedAt) >= time.Minute {
-		s.log.add(slog.LevelWarn, "a call to a hook server failed", "endpoint", p.addr, "method", method, "reason", f.Error(), "failed", f.count)
+		s.log.add(slog.LevelWarn, "a call to "+s.rules.aProvider()+" failed", "endpoint", p.addr, "method", method, "reason", f.Error(), "failed", f.count)
 		f.count, f.loggedAt = 0, now
 	}
 }

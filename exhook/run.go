@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
@@ -60,6 +61,7 @@ func (u *Upstream) tick() {
 		limitNeeded := p.hookCallsInFlight >= p.limit.size || u.dispatcher.hasQueuedHooks()
 		p.limit.tick(now, limitNeeded)
 		u.loader.sendUnloads(p, now)
+		p.additional.tick(now)
 		if usable := u.providers.maintainConnection(p, now); usable {
 			u.loader.sendDueLoads(p, now) // Retries each OnProviderLoaded that has failed.
 			u.loader.testEjectedIfDue(p)
@@ -99,23 +101,44 @@ func (u *Upstream) stop() {
 
 // dial opens a connection and hands it to the loop.
 func (u *Upstream) dial(ctx context.Context, d dialRequest) {
+	conn := new(connection)
+	if d.beside != nil {
+		conn.charge = additionalCharge()
+		if !u.budget.TakeSpare(budget.Call, conn.charge) { // The rest is left for the calls themselves.
+			u.do(func() { u.providers.dialFailed(d, errNoBudget) })
+			return
+		}
+	}
+	if err := u.open(ctx, d, conn); err != nil {
+		u.budget.Release(budget.Call, conn.charge)
+		u.do(func() { u.providers.dialFailed(d, err) })
+	}
+}
+
+func (u *Upstream) open(ctx context.Context, d dialRequest, conn *connection) error {
 	began := time.Now()
 	nc, err := d.settings.Dial(ctx, d.provider.addr)
-	took := time.Since(began)
-	if err == nil {
-		changed := func(conn *grpcrelay.Provider) {
-			if u.providers.connectionChanged(d.provider, conn) {
-				u.loader.sendDueLoads(d.provider, time.Now())
-			}
-		}
-		o := grpcrelay.ProviderOptions{TLS: d.settings.TLS, Authority: d.settings.Authority(d.provider.addr), Changed: changed}
-		if u.handlesHooks {
-			o.Rewrite = u.rules.rewrite
-		}
-		err = u.loop.AddProvider(nc, o, func(conn *grpcrelay.Provider) { u.providers.connectionOpened(d, conn, took) })
-	}
 	if err != nil {
-		u.do(func() { u.providers.dialFailed(d, err) })
+		return err
+	}
+	took := time.Since(began)
+	changed := func(*grpcrelay.Provider) { u.connectionChanged(d.provider, conn) }
+	o := grpcrelay.ProviderOptions{TLS: d.settings.TLS, Authority: d.settings.Authority(d.provider.addr), Changed: changed}
+	if u.handlesHooks {
+		o.Rewrite = u.rules.rewrite
+	}
+	return u.loop.AddProvider(nc, o, func(opened *grpcrelay.Provider) {
+		conn.Provider = opened
+		u.providers.connectionOpened(d, conn, took)
+	})
+}
+
+// connectionChanged gives a connection's free streams to OnProviderLoaded first, because queued calls would otherwise take them all.
+func (u *Upstream) connectionChanged(p *provider, conn *connection) {
+	u.providers.connectionChanged(p, conn)
+	if conn.Ready() && p.ready {
+		u.loader.repeatLoads(p, conn)
+		u.loader.sendDueLoads(p, time.Now())
 	}
 }
 

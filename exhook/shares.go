@@ -20,7 +20,7 @@ func (c capacity) cappedBy(bound, used int) capacity {
 
 // capacity returns the fixed capacity of a ready provider for the calls that share one maximum in [Limits].
 func (s *providerSet) capacity(p *provider, c limitClass) capacity {
-	fixed := capacity{total: p.conn.InFlight() + p.conn.FreeStreams(), free: p.conn.FreeStreams()}
+	fixed := p.streams()
 	if p.maxCalls > 0 {
 		fixed = fixed.cappedBy(p.maxCalls, p.inFlight())
 	}

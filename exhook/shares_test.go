@@ -28,7 +28,7 @@ func limitedSite(workers int) sitePlan {
 
 func TestLongUnderLoadNoFloodStarvesOtherHooksAtAnyLimit(t *testing.T) {
 	streams, inFlight := limitedSite(10), limitedSite(10)
-	streams.maxConnections, streams.options = 0, []grpc.ServerOption{grpc.MaxConcurrentStreams(10)}
+	streams.maxConnections, streams.options, streams.dialsOnce = 0, []grpc.ServerOption{grpc.MaxConcurrentStreams(10)}, true
 	inFlight.maxConnections, inFlight.hooks.Limits = 0, exhook.Limits{Deciding: 10, Publish: 10, Notifying: 10}
 	hooks := []hook.Hook{hook.ClientAuthorize, hook.ClientAuthenticate, hook.MessagePublish, hook.ClientDisconnected}
 	for name, plan := range map[string]sitePlan{"max_connections": limitedSite(10), "one thread": limitedSite(1), "streams": streams, "in_flight": inFlight} {

@@ -36,6 +36,7 @@ type sitePlan struct {
 	work             work
 	hooks            exhook.Hooks
 	options          []grpc.ServerOption
+	dialsOnce        bool // Each sidecar's first dial succeeds, and no other.
 }
 
 // site runs a sitePlan on the simulated clock.
@@ -72,7 +73,11 @@ func simulateSite(t *testing.T, plan sitePlan, test func(t *testing.T, s *site))
 		}
 		for range max(plan.sidecars, 1) {
 			pool := balancer.Options{MaxFails: 3, FailTimeout: 10 * time.Second, OnChange: s.healthChanged}
-			r := aRig(t, setup{pool: pool, settings: exhook.Settings{Retries: 1, Hooks: &plan.hooks}}, s.servers...)
+			settings := exhook.Settings{Retries: 1, Hooks: &plan.hooks}
+			if plan.dialsOnce {
+				settings.Dial = in.dialOnce()
+			}
+			r := aRig(t, setup{pool: pool, settings: settings}, s.servers...)
 			r.pool.Update(endpoints)
 			r.mustLoad(node1)
 			r.loaded(s.servers...)

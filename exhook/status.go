@@ -56,6 +56,8 @@ type ProviderStatus struct {
 	Since time.Time `json:"-"` // When Connected last changed.
 	// ConnectError is why it is not connected, formatted by [balancer.Describe], or "".
 	ConnectError string `json:"-"`
+	// AdditionalConnectError is why it has recently got no additional connection although all its streams were in use, or "".
+	AdditionalConnectError string `json:"-"`
 	// LacksService is true if it responds to OnProviderLoaded with UNIMPLEMENTED or 404. Each ExHook version is its own gRPC service.
 	LacksService bool `json:"-"`
 
@@ -139,6 +141,9 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 	}
 	if !p.ready && p.err != nil {
 		s.ConnectError = balancer.Describe(p.err)
+	}
+	if err := p.additional.err; err != nil {
+		s.AdditionalConnectError = balancer.Describe(err)
 	}
 	for _, n := range nodes {
 		hookLoad := p.hookLoads[n.slot]

@@ -63,7 +63,7 @@ func (t *trial) reason() string {
 func (l *loader) testEjectedIfDue(p *provider) {
 	step1InFlight := p.trialNode != nil
 	hooksDisabled := l.rules.Hooks == nil
-	if hooksDisabled || step1InFlight || p.conn.FreeStreams() == 0 {
+	if hooksDisabled || step1InFlight || p.streams().free == 0 {
 		return
 	}
 	lease, due := l.providers.pool.TakeTrial(p.id)

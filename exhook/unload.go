@@ -72,7 +72,7 @@ func (l *loader) sendUnloads(p *provider, now time.Time) {
 		case now.After(u.expires):
 			delete(p.unloads, name)
 			l.log.add(slog.LevelWarn, "cannot deliver OnProviderUnloaded to a hook server", "endpoint", p.addr, "node", name)
-		case p.ready && !u.held:
+		case p.ready && !u.held && !p.repeatsLoadOf(u.node):
 			l.sendUnload(p, name, u)
 		}
 	}

@@ -50,10 +50,11 @@ func (r *rules) compatibleVersion(v hook.Version) (hook.Version, bool) {
 //
 // Only the final response is passed to handleLoadResponse. An OnProviderUnloaded of the node waits until then; see releaseUnload.
 func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
-	conn, preferred, callAs := p.conn, l.rules.preferredVersion(n.version), l.rules.callAs
-	return l.callIn(p, hook.Method{Version: offered, Hook: hook.ProviderLoaded}, n.request, func(r grpcrelay.Response) {
-		// The response no longer applies if the connection was replaced, the node was forgotten, or a reload changed Hooks.CallAs.
-		if outdated := p.conn != conn || n.dropped() || callAs != l.rules.callAs; outdated {
+	first, preferred, callAs := p.conn, l.rules.preferredVersion(n.version), l.rules.callAs
+	conn := l.providers.requestStream(p, nil)
+	return l.callOn(conn, hook.Method{Version: offered, Hook: hook.ProviderLoaded}, n.request, func(r grpcrelay.Response) {
+		// The response no longer applies if the provider has reconnected, the node was forgotten, or a reload changed Hooks.CallAs.
+		if outdated := p.conn != first || n.dropped() || callAs != l.rules.callAs; outdated {
 			p.releaseUnload(n)
 			return
 		}
@@ -65,6 +66,9 @@ func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
 				return
 			}
 			r.Code, r.Text = codes.Unavailable, err.Error()
+		}
+		if r.Code == codes.OK {
+			conn.setLoad(n, loadSucceeded)
 		}
 		p.releaseUnload(n)
 		l.handleLoadResponse(p, n, offered, r)

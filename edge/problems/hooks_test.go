@@ -73,8 +73,8 @@ func TestFullGRPCServersAreAnOutageOnlyIfCallsExpireOrStall(t *testing.T) {
 	}{
 		"hook servers":      {&exhook.Status{}, 0, false, ""},
 		"other servers":     {nil, 0, false, "near_limit"},
-		"some calls expire": {nil, 10, false, "near_limit hook_calls_lost"},
-		"most calls expire": {nil, 60, false, "hook_calls_failing near_limit"},
+		"some calls expire": {nil, 10, false, "near_limit calls_expiring"},
+		"most calls expire": {nil, 60, false, "requests_failing near_limit"},
 		"streams fill them": {nil, 0, true, "no_endpoint near_limit"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

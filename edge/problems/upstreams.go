@@ -94,6 +94,26 @@ func (f *finder) checkStalledCalls(u *admin.Upstream) {
 	f.setRemedy("raise max_connections of its endpoints, which also counts long-lived streams, or restart servers that hang")
 }
 
+// checkExpiredCalls reports gRPC calls other than hooks that have reached their deadline after being queued. Other errors of such calls are
+// not reported, because they may be normal responses of their service.
+func (f *finder) checkExpiredCalls(u *admin.Upstream) {
+	counts, found := f.OtherCalls[u.Name]
+	if !found {
+		return
+	}
+	subject := problem.UpstreamSubject(u.Name) + " other"
+	all, expired := f.trends.increase(subject, "ended", counts.Ended), f.trends.increase(subject, "expired", counts.Expired)
+	if !significant(int(expired), int(all), minLostCalls) {
+		return
+	}
+	kind := problem.CallsExpiring
+	if mostFail(expired, all) {
+		kind = problem.RequestsFailing
+	}
+	f.add(kind, subject, "%d of the latest %d calls of upstream %s have expired after waiting for a server", expired, all, u.Name)
+	f.setRemedy(problem.ExpiringCallsAdvice)
+}
+
 // checkAvailability reports each endpoint that is down, busy or nearly full, and an upstream that has no usable endpoint.
 func (f *finder) checkAvailability(u *admin.Upstream) {
 	subject := problem.UpstreamSubject(u.Name)
@@ -110,6 +130,7 @@ func (f *finder) checkAvailability(u *admin.Upstream) {
 			if e.State.InService() && e.BusyFor >= busyTooLong {
 				f.add(problem.EndpointBusy, subjectOf(u, &e), "%s keeps closing new connections without a response, and accepts only some", nameOf(u, &e))
 			}
+			f.checkAdditionalConnections(u, &e)
 			if !hasHookServers {
 				f.checkLimit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
 			}
@@ -128,6 +149,16 @@ func (f *finder) checkAvailability(u *admin.Upstream) {
 			f.setRemedy(problem.MissingHooksAdvice)
 		}
 	}
+}
+
+// checkAdditionalConnections reports a gRPC server whose limit of concurrent streams holds calls back.
+func (f *finder) checkAdditionalConnections(u *admin.Upstream, e *admin.Endpoint) {
+	if e.Provider == nil || e.Provider.AdditionalConnectError == "" {
+		return
+	}
+	f.add(problem.EndpointBusy, subjectOf(u, e), "%s has no free stream, and another connection cannot be opened: %s",
+		nameOf(u, e), e.Provider.AdditionalConnectError)
+	f.setRemedy("raise the server's limits of streams and connections, or set the endpoint's max_connections to what the server allows")
 }
 
 // addEndpointDown reports an endpoint that is down. Views merge problems with the same cause into a list of names. If the whole node is

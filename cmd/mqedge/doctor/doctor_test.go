@@ -98,7 +98,7 @@ listeners: {hooks: {bind: "127.0.0.1:9000", protocol: grpc, upstream: hooks}}
 upstreams: {hooks: {endpoints: [{address: "127.0.0.1:9001"}]}}
 `)
 	got := findings("endpoints", c, &Host{Endpoints: map[string]error{"upstreams.hooks.endpoints[0].address": syscall.ECONNREFUSED}})
-	if len(got) != 1 || !strings.HasPrefix(got[0].Why, "No hook call") {
+	if len(got) != 1 || !strings.HasPrefix(got[0].Why, "No gRPC call") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -65,7 +65,7 @@ func endpoints(s subject) []Finding {
 func (u upstream) outageEffect() string {
 	switch {
 	case slices.Contains(u.protocols, "grpc"):
-		return "No hook call or other gRPC call would reach a server."
+		return "No gRPC call would reach a server."
 	case slices.Contains(u.protocols, "http"):
 		return "Every request would fail."
 	}

@@ -27,7 +27,7 @@ export function drain(drains, u, e, done) {
     const last = !u.removed && !u.endpoints.some((o) => (whole ? o.node !== e.node : o.address !== e.address) && inService(o));
     text(effect, (whole ? `Node ${e.node} will get no new ${what} in any upstream.` : `Upstream ${u.name} will send no new ${what} to this endpoint.`)
       + (calls ? " Open calls will finish." : ""));
-    text(warning, last ? `▲ No other ${whole ? "node" : "endpoint"} of this upstream is in use, so ${calls ? "no hook server will get the calls" : "clients will be refused"}.` : "");
+    text(warning, last ? `▲ No other ${whole ? "node" : "endpoint"} of this upstream is in use, so ${calls ? "no server will get the calls" : "clients will be refused"}.` : "");
     warning.hidden = !last;
     warning.classList.toggle("warn", last);
     forecast.update(`${target.path("drain/forecast")}?local=${edges.local()}`, clients.is("keep"), last && u.name);
