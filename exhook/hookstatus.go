@@ -65,13 +65,11 @@ func (s *stats) hooks(providers []ProviderStatus) []HookStatus {
 // registered returns the provider's hooks by their names in EMQX 5.
 func (p *ProviderStatus) registered() map[string]bool {
 	names := make(map[string]bool)
-	for v, specs := range p.specs {
+	for _, specs := range p.specs {
 		for _, s := range specs {
-			name := s.Name
-			if h, known := hook.Named(hook.Version(v), name); known {
-				name = h.String()
+			if h, known := hook.NamedInAnyVersion(s.Name); known {
+				names[h.String()] = true
 			}
-			names[name] = true
 		}
 	}
 	return names

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/mqedge/mqedge/exhook/hook"
@@ -28,7 +29,6 @@ func TestTheStatusListsHooksThatAreRegisteredOrCalled(t *testing.T) {
 		}
 		want := []string{
 			"client.connected: 1 providers, 2 calls, 0 errors",
-			"made.up: 1 providers, 0 calls, 0 errors",
 			"message.publish: 2 providers, 0 calls, 0 errors",
 			"provider.loaded: 0 providers, 1 calls, 0 errors",
 		}
@@ -36,4 +36,22 @@ func TestTheStatusListsHooksThatAreRegisteredOrCalled(t *testing.T) {
 			t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 	})
+}
+
+func TestTheStatusNamesAMisspelledHookUntilTheServerIsCorrected(t *testing.T) {
+	bubble(t, setup{}, func(t *testing.T, r *rig, p *provider) {
+		r.mustLoad(node1)
+		r.loaded(p)
+		s := r.status(p.addr)
+		if got := fmt.Sprint(s.Hooks, s.UnknownHooks); got != `[emqx.exhook.v2 client.connected] ["client.auth" (emqx.exhook.v2 has no such hook)]` {
+			t.Errorf("the valid and the unknown hooks are %s", got)
+		}
+		p.kill()
+		p.register("client.authenticate", "client.connected")
+		p.start()
+		synctest.Sleep(2 * time.Second)
+		if s := r.status(p.addr); len(s.Hooks) != 2 || len(s.UnknownHooks) != 0 {
+			t.Errorf("after the correction, the valid hooks are %v, and the unknown hooks %v", s.Hooks, s.UnknownHooks)
+		}
+	}, "client.auth", "client.connected")
 }

@@ -230,6 +230,7 @@ func (l *loader) recordHooks(p *provider, version hook.Version, specs []hook.Spe
 		return
 	}
 	p.wantedHooks[version], p.hookSpecs[version] = hook.NewInterest(p.versions.negotiatedFor(version), specs), specs
+	p.unknownHooks[version] = hook.Unknown(p.versions.negotiatedFor(version), specs)
 	_, warnings := hook.Merge(p.versions.negotiatedFor(version), []hook.Answer{{Provider: p.addr, Specs: specs}})
 	for _, w := range warnings {
 		l.log.add(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", w.Provider, "hook", w.Hook, "reason", w.Text)

@@ -60,9 +60,10 @@ type provider struct {
 
 	// Each EMQX node calls OnProviderLoaded to ask which hooks the provider wants. hookLoads has the state of these calls on conn.
 	// hookSpecs has the responses, and wantedHooks their form for matching. Both are indexed by ExHook version, and survive a reconnect.
-	hookLoads   []outgoingLoad // Indexed by node.slot, the number of the EMQX node.
-	wantedHooks [hook.V3 + 1]*hook.Interest
-	hookSpecs   [hook.V3 + 1][]hook.Spec
+	hookLoads    []outgoingLoad // Indexed by node.slot, the number of the EMQX node.
+	wantedHooks  [hook.V3 + 1]*hook.Interest
+	hookSpecs    [hook.V3 + 1][]hook.Spec
+	unknownHooks [hook.V3 + 1][]string // From [hook.Unknown].
 
 	versions versionState // Which ExHook versions it implements.
 

@@ -45,13 +45,15 @@ type ProviderStatus struct {
 	Loaded    bool     `json:"loaded"` // it has answered OnProviderLoaded of all nodes
 	Nodes     []string `json:"nodes"`  // The nodes whose OnProviderLoaded it has answered.
 	Hooks     []string `json:"hooks"`  // The hooks that it has registered.
-	InFlight  int      `json:"in_flight"`
-	Limit     int      `json:"limit"` // The limit for hook calls in flight. It is 0 unless the provider is overloaded.
-	Calls     uint64   `json:"calls"`
-	Failures  uint64   `json:"failures"`
-	Seconds   float64  `json:"seconds"`    // The moving average of its response time for hooks.
-	Reason    string   `json:"reason"`     // Why it gets no calls or only some, apart from its state in the pool.
-	LastError string   `json:"last_error"` // The method and status of its latest failed call.
+	// UnknownHooks explains each name that it has registered, but that ExHook does not have. EMQX never calls such a hook.
+	UnknownHooks []string `json:"unknown_hooks"`
+	InFlight     int      `json:"in_flight"`
+	Limit        int      `json:"limit"` // The limit for hook calls in flight. It is 0 unless the provider is overloaded.
+	Calls        uint64   `json:"calls"`
+	Failures     uint64   `json:"failures"`
+	Seconds      float64  `json:"seconds"`    // The moving average of its response time for hooks.
+	Reason       string   `json:"reason"`     // Why it gets no calls or only some, apart from its state in the pool.
+	LastError    string   `json:"last_error"` // The method and status of its latest failed call.
 
 	Since time.Time `json:"-"` // When Connected last changed.
 	// ConnectError is why it is not connected, formatted by [balancer.Describe], or "".
@@ -111,6 +113,7 @@ func (u *Upstream) publishStatus(now time.Time) {
 	for _, p := range u.providers.all {
 		status := p.status(notUnloaded, now)
 		status.addReason(u.providers.versionMismatchReason(p, notUnloaded))
+		status.UnknownHooks = p.unknownHooksOf(notUnloaded, u.rules)
 		s.Providers = append(s.Providers, status)
 	}
 	for _, n := range nodes {
@@ -159,8 +162,8 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 	s.Loaded = p.ready && len(s.Nodes) == len(nodes)
 	for v := hook.V1; v <= hook.V3; v++ {
 		if p.hasRegisteredHooks(v) {
-			s.specs[v] = p.hookSpecs[v]
-			for _, name := range describeHooks(p.hookSpecs[v]) {
+			s.specs[v] = hook.Valid(p.versions.negotiatedFor(v), p.hookSpecs[v])
+			for _, name := range describeHooks(s.specs[v]) {
 				if text := p.versions.negotiatedFor(v).String() + " " + name; !slices.Contains(s.Hooks, text) {
 					s.Hooks = append(s.Hooks, text)
 				}
@@ -168,6 +171,19 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 		}
 	}
 	return s
+}
+
+// unknownHooksOf returns the unknown hooks for the versions that the nodes speak. The provider is not asked again for any other version, so
+// its list for that version may be outdated.
+func (p *provider) unknownHooksOf(nodes []*node, r *rules) []string {
+	all := []string{}
+	for v, unknown := range p.unknownHooks {
+		if slices.ContainsFunc(nodes, func(n *node) bool { return r.preferredVersion(n.version) == hook.Version(v) }) {
+			all = append(all, unknown...)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // addReason appends text, which may be empty, to Reason. It skips duplicates, because most nodes have the same trouble with a provider.

@@ -129,7 +129,7 @@ func (*complete) Upstreams() []Upstream {
 		}},
 		{Name: "hooks", Protocol: "grpc", Endpoints: []Endpoint{{State: Down, Health: Down, Address: "10.0.0.1:9000", Provider: &exhook.ProviderStatus{
 			Connected: true, Loaded: true, Nodes: []string{"emqx@10.0.0.1"}, Hooks: []string{"emqx.exhook.v3 message.publish (#)"},
-			InFlight: 1, Limit: 12, Calls: 2, Failures: 3, Seconds: 0.5, LastError: "OnMessagePublish: no",
+			InFlight: 1, Limit: 12, Calls: 2, Failures: 3, Seconds: 0.5, LastError: "OnMessagePublish: no", UnknownHooks: []string{`"client.auth" (no such hook)`},
 		}}}, ExHook: &exhook.Status{
 			Nodes:   []exhook.NodeStatus{{Node: "emqx@10.0.0.1", Version: "5.8.9", Cluster: "emqxcl", Protocol: "emqx.exhook.v3", CalledAs: "emqx.exhook.v2", Calls: 1, Hooks: "partial", Reason: "early"}},
 			Hooks:   []exhook.HookStatus{{Name: "message.publish", Providers: 1, Calls: 2, Errors: 3, Seconds: 0.5, Fallbacks: 4, EarlyQueued: 5, EarlyDropped: 6}},

@@ -100,11 +100,17 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"a node without hooks":                {func(p parts) { p.hooks.Nodes = []exhook.NodeStatus{{Hooks: exhook.HooksMissing}} }, "hooks_missing", false},
 		"a hook that is not called":           {func(p parts) { p.hooks.Drift = []exhook.DriftStatus{{Unknown: []string{"a"}}} }, "hooks_differ", false},
 		"a listed hook without a server":      {func(p parts) { p.hooks.Unserved = []hook.Hook{hook.ClientAuthorize} }, "hooks_unserved", false},
-		"an unmatched node":                   {func(p parts) { p.Upstreams[0].UnmatchedNodes = []hookgate.Unmatched{{}} }, "hooks_missing node_unmatched", false},
-		"one failed call":                     {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Errors = 100, 1 }, "", false},
-		"some failed calls":                   {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Fallbacks = 100, 5 }, "hook_calls_lost", true},
-		"lost notifications":                  {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].EarlyDropped = 100, 5 }, "hook_calls_lost", true},
-		"most calls fail":                     {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Fallbacks = 100, 51 }, "hook_calls_failing", true},
+		"a misspelled hook": {func(p parts) {
+			p.a.Provider = &exhook.ProviderStatus{Connected: true, Loaded: true, UnknownHooks: []string{"a"}}
+		}, "hooks_unknown", false},
+		"no stream and no connection": {func(p parts) {
+			p.a.Provider = &exhook.ProviderStatus{Connected: true, Loaded: true, AdditionalConnectError: "refused"}
+		}, "endpoint_busy", false},
+		"an unmatched node":  {func(p parts) { p.Upstreams[0].UnmatchedNodes = []hookgate.Unmatched{{}} }, "hooks_missing node_unmatched", false},
+		"one failed call":    {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Errors = 100, 1 }, "", false},
+		"some failed calls":  {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Fallbacks = 100, 5 }, "hook_calls_lost", true},
+		"lost notifications": {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].EarlyDropped = 100, 5 }, "hook_calls_lost", true},
+		"most calls fail":    {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Fallbacks = 100, 51 }, "hook_calls_failing", true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newProcess()

@@ -1,6 +1,10 @@
 package problems
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/problem"
@@ -24,5 +28,23 @@ func harmOfUnserved(h hook.Hook) string {
 		return whileAway + "subscriptions and messages can be denied"
 	default:
 		return whileAway + "all messages can be delayed, and with on_failure: deny they are dropped"
+	}
+}
+
+// checkUnknownHooks reports the hook servers that register a name which ExHook does not have. EMQX would refuse the whole list and show the
+// server as not connected. mqedge skips the name to keep the other hooks, so EMQX shows nothing wrong.
+func (f *finder) checkUnknownHooks(u *admin.Upstream) {
+	const maxListed = 5
+	for _, e := range u.Endpoints {
+		if e.Provider == nil || len(e.Provider.UnknownHooks) == 0 {
+			continue
+		}
+		unknown := e.Provider.UnknownHooks
+		if more := len(unknown) - maxListed; more > 0 {
+			unknown = append(slices.Clone(unknown[:maxListed]), fmt.Sprintf("and %d more", more))
+		}
+		names := strings.Join(unknown, ", ")
+		f.add(problem.HooksUnknown, subjectOf(u, &e), "%s registers hooks that EMQX will never call: %s", nameOf(u, &e), names)
+		f.groupByCause(e.Label(), "registering hooks in upstream "+u.Name+" that EMQX will never call: "+names)
 	}
 }
