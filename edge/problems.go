@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/logins"
 )
@@ -37,7 +38,7 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 	}
 	f.OtherCalls, f.StalledCalls = g.nonHookAndStalledCalls()
 	if r := f.FailedReload; r != nil {
-		f.FailedReload = &admin.FailedReload{At: r.At, Problems: firstOf(r.Problems, maxProblemLines)}
+		f.FailedReload = &admin.FailedReload{At: r.At, Problems: numtext.FirstOf(r.Problems, maxProblemLines)}
 	}
 	_, f.Shortage = e.limits.Accepting()
 	for name, l := range g.listeners {
@@ -68,19 +69,11 @@ func (s *status) componentProblems() (all []problem.Problem) {
 	g := s.current.Load()
 	for _, c := range append([]fallible{s.journal}, g.problemReporters...) {
 		for _, p := range problem.In(c.Problem()) {
-			p.Message = strings.Join(firstOf(strings.Split(p.Message, "\n"), maxProblemLines), "; ")
+			p.Message = strings.Join(numtext.FirstOf(strings.Split(p.Message, "\n"), maxProblemLines), "; ")
 			all = append(all, p)
 		}
 	}
 	return append(all, s.staleNames(g)...)
-}
-
-// firstOf returns the first n texts, followed by the number of the others if there are any.
-func firstOf(texts []string, n int) []string {
-	if len(texts) <= n {
-		return texts
-	}
-	return append(texts[:n:n], fmt.Sprintf("and %d more", len(texts)-n))
 }
 
 // staleNames describes the host names of endpoints that can no longer be resolved.

@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/filecache"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -127,7 +128,7 @@ func (r *reloader) load(components *component.Set, by trigger, file os.FileInfo)
 	}
 	details := []any{"trigger", string(by), "changed", changed}
 	if len(result.Changes) > 0 {
-		details = append(details, "changes", strings.Join(firstOf(result.Changes, maxLoggedChanges), "; "))
+		details = append(details, "changes", strings.Join(numtext.FirstOf(result.Changes, maxLoggedChanges), "; "))
 	}
 	r.log.Info("reloaded", details...)
 	return result, nil

@@ -1,12 +1,11 @@
 package problems
 
 import (
-	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -39,11 +38,7 @@ func (f *finder) checkUnknownHooks(u *admin.Upstream) {
 		if e.Provider == nil || len(e.Provider.UnknownHooks) == 0 {
 			continue
 		}
-		unknown := e.Provider.UnknownHooks
-		if more := len(unknown) - maxListed; more > 0 {
-			unknown = append(slices.Clone(unknown[:maxListed]), fmt.Sprintf("and %d more", more))
-		}
-		names := strings.Join(unknown, ", ")
+		names := strings.Join(numtext.FirstOf(e.Provider.UnknownHooks, maxListed), ", ")
 		f.add(problem.HooksUnknown, subjectOf(u, &e), "%s registers hooks that EMQX will never call: %s", nameOf(u, &e), names)
 		f.groupByCause(e.Label(), "registering hooks in upstream "+u.Name+" that EMQX will never call: "+names)
 	}

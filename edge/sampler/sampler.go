@@ -5,7 +5,6 @@ package sampler
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/beat"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -283,10 +283,7 @@ func (s *Sampler) compareMembers(members []gossip.Member, now time.Time) {
 			joined = append(joined, m.Name)
 		}
 	}
-	if len(joined) > maxNames {
-		rest := len(joined) - maxNames
-		joined = append(joined[:maxNames:maxNames], fmt.Sprintf("and %d more", rest))
-	}
+	joined = numtext.FirstOf(joined, maxNames)
 	if len(joined) > 0 {
 		attrs := []journal.Attribute{{Name: "name", Value: strings.Join(joined, ", ")}}
 		s.journal.AddEvent(now, slog.LevelInfo, "gossip member joined", attrs, 1)

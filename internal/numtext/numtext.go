@@ -2,6 +2,7 @@
 package numtext
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -34,4 +35,12 @@ func Duration(d time.Duration) string {
 		}
 	}
 	return text
+}
+
+// FirstOf returns the first n texts, followed by the number of the others if there are any.
+func FirstOf(texts []string, n int) []string {
+	if len(texts) <= n {
+		return texts
+	}
+	return append(texts[:n:n], fmt.Sprintf("and %d more", len(texts)-n))
 }
