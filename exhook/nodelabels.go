@@ -3,7 +3,6 @@ package exhook
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 	"unicode"
 )
@@ -62,7 +61,7 @@ func (l *nodeLabels) seriesOf(now time.Time, nodes []*node) (all []*nodeSeries) 
 		l.byName = make(map[string]*nodeSeries)
 	}
 	for _, n := range nodes {
-		name := labelOf(n.broker.Node)
+		name := replaceUnprintable(n.broker.Node, unicode.ReplacementChar) // Any caller can choose the name.
 		s := l.byName[name]
 		if s == nil {
 			s = &nodeSeries{name: name}
@@ -78,16 +77,6 @@ func (l *nodeLabels) seriesOf(now time.Time, nodes []*node) (all []*nodeSeries) 
 	}
 	maps.DeleteFunc(l.byName, func(_ string, s *nodeSeries) bool { return !s.present })
 	return all
-}
-
-// labelOf replaces the unprintable characters and invalid bytes in a node's name, which any caller can choose.
-func labelOf(name string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return unicode.ReplacementChar
-	}, name)
 }
 
 // assignLabels hands out the free labels. If none is left, active nodes take the labels of the nodes that have been silent longest.

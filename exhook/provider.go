@@ -45,7 +45,7 @@ type provider struct {
 	conn               *connection // The first connection. It is nil while the provider is disconnected, and after GOAWAY.
 	additional         additionalConnections
 	ready              bool // conn takes calls
-	hookLoadsDone      bool // The initial OnProviderLoaded calls on conn have all succeeded or failed.
+	hookLoadsDone      bool // The initial OnProviderLoaded calls have all succeeded or failed.
 	dialling           bool
 	redialsAfterGoAway bool           // Set until that reconnect succeeds or fails.
 	settings           *Settings      // The latest settings for which conn is known to be valid; see maintainConnection.
@@ -58,7 +58,7 @@ type provider struct {
 	recheckedAt        time.Time // When mqedge last tested it by repeating OnProviderLoaded; see recheck.go.
 	err                error     // why it is not connected
 
-	// Each EMQX node calls OnProviderLoaded to ask which hooks the provider wants. hookLoads has the state of these calls on conn.
+	// Each EMQX node calls OnProviderLoaded to ask which hooks the provider wants. hookLoads has their state since conn was opened.
 	// hookSpecs has the responses, and wantedHooks their form for matching. Both are indexed by ExHook version, and survive a reconnect.
 	hookLoads    []outgoingLoad // Indexed by node.slot, the number of the EMQX node.
 	wantedHooks  [hook.V3 + 1]*hook.Interest
@@ -170,7 +170,8 @@ func sameEndpoints(a, b []balancer.Member) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// resetSlot clears one node's entry in the loads of every provider and connection. An OnProviderLoaded in flight is kept, unless the node is gone.
+// resetSlot clears one node's entry in the loads of every provider and connection. An OnProviderLoaded in flight is kept, unless the node
+// is gone.
 func (s *providerSet) resetSlot(slot int, nodeIsGone bool) {
 	for _, p := range s.all {
 		for len(p.hookLoads) <= slot {

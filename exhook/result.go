@@ -260,13 +260,17 @@ func (f failure) Error() string {
 // printable makes a provider's text fit for one log line.
 func printable(text string) string {
 	const maxLength = 200
-	text = strings.Map(func(r rune) rune {
+	return safetext.Truncate(replaceUnprintable(text, ' '), maxLength)
+}
+
+// replaceUnprintable also turns each byte that is not UTF-8 into U+FFFD.
+func replaceUnprintable(text string, with rune) string {
+	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
 		}
-		return ' '
+		return with
 	}, text)
-	return safetext.Truncate(text, maxLength)
 }
 
 // callFailure is the latest call that a provider failed.
