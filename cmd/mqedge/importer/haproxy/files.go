@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 // listFiles returns the files that HAProxy reads if it gets each path with -f, in its order. There is at least one.
@@ -59,4 +60,34 @@ func (im *importer) checkDefaultPath(files []string) {
 		l.addRisk("the importer resolves all relative paths from the directory of the first file, so it may read other lists and " +
 			"certificates than HAProxy: write absolute paths, and remove this line")
 	}
+}
+
+func contents(file string) ([]byte, error) {
+	data, err := rawContents(file, maxSize)
+	return convert.Text(data), err
+}
+
+func rawContents(file string, limit int64) ([]byte, error) {
+	data, err := textfile.ReadAtMost(file, limit)
+	if err != nil {
+		return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))
+	}
+	return data, nil
+}
+
+// fileContent is the result of reading a file.
+type fileContent struct {
+	data []byte
+	err  error
+}
+
+// readList returns the content of an address list or a map. It reads each file once, although the rules are parsed many times, because a
+// second read of a pipe would look like an empty list.
+func (im *importer) readList(name string) ([]byte, error) {
+	content, known := im.lists[name]
+	if !known {
+		content.data, content.err = rawContents(im.File(name), maxSize)
+		im.lists[name] = content
+	}
+	return content.data, content.err
 }

@@ -101,7 +101,7 @@ func (im *importer) noteCopiedLists(r rule) {
 // noteCopiedList counts a copied deny list as looser, because mqedge would serve the clients that are added to the file later.
 func (im *importer) noteCopiedList(r rule, f addressFile, into string) {
 	report := im.note
-	if r.refusesMatchesOf(func(t aclTest) bool { return slices.Contains(t.files, f) }) {
+	if r.refusesListed(f) {
 		report = im.noteLooser
 	}
 	report(f.line, "%s", f.copiedNote(into))
@@ -116,12 +116,13 @@ func (f addressFile) copiedNote(into string) string {
 		"overlapping lists are merged", convert.Quote(f.name), into)
 }
 
-// refusesMatchesOf reports whether matching one of the selected tests counts against a client. That is so for FILE in both
+// refusesListed reports whether being listed in a file counts against a client. That is so for FILE in both
 // "reject if { src -f FILE }" and "accept unless { src -f FILE }".
-func (r rule) refusesMatchesOf(selected func(aclTest) bool) bool {
+func (r rule) refusesListed(f addressFile) bool {
+	readsFile := func(t aclTest) bool { return slices.Contains(t.files, f) }
 	return !r.rewrites && slices.ContainsFunc(slices.Concat(r.condition.terms...), func(l literal) bool {
 		isNegated := l.negated != r.condition.unless
-		return isNegated == r.accept && slices.ContainsFunc(l.tests, selected)
+		return isNegated == r.accept && slices.ContainsFunc(l.tests, readsFile)
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
-	"github.com/mqedge/mqedge/internal/fileerror"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
@@ -58,36 +57,6 @@ func read(files []string) (sections []*section, macros []*line, err error) {
 		}
 	}
 	return r.sections, r.macros, nil
-}
-
-func contents(file string) ([]byte, error) {
-	data, err := rawContents(file, maxSize)
-	return convert.Text(data), err
-}
-
-func rawContents(file string, limit int64) ([]byte, error) {
-	data, err := textfile.ReadAtMost(file, limit)
-	if err != nil {
-		return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))
-	}
-	return data, nil
-}
-
-// fileContent is the result of reading a file.
-type fileContent struct {
-	data []byte
-	err  error
-}
-
-// readList returns the content of an address list or a map. It reads each file once, although the rules are parsed many times, because a
-// second read of a pipe would look like an empty list.
-func (im *importer) readList(name string) ([]byte, error) {
-	content, known := im.lists[name]
-	if !known {
-		content.data, content.err = rawContents(im.File(name), maxSize)
-		im.lists[name] = content
-	}
-	return content.data, content.err
 }
 
 type reader struct {

@@ -11,11 +11,11 @@ func (im *importer) serverRedirects(s *site) (routes []webRoute) {
 	next := webRoute{location: s.server} // It collects the conditions of the "if" blocks that refuse.
 	for _, d := range actions(s.server) {
 		r := next
+		if r.redirect = parseRedirect(d); r.redirect != nil {
+			return append(routes, r)
+		}
 		r.redirect = firstRedirect(d)
 		switch condition := strings.Join(d.args, " "); {
-		case parseRedirect(d) != nil:
-			r.redirect = parseRedirect(d)
-			return append(routes, r)
 		case d.name == "return" && isRefusal(statusOf(s.server)):
 			return routes
 		case onlyRefuses(d) && isRefusal(statusOf(d)):

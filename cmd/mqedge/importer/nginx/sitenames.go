@@ -73,9 +73,7 @@ func (f families) regexpRivalsOf(s *site) (rivals []*site) {
 }
 
 func (s *site) hasExpression() bool {
-	return slices.ContainsFunc(s.server.named("server_name"), func(d *directive) bool {
-		return slices.ContainsFunc(d.args, func(name string) bool { return strings.HasPrefix(name, "~") })
-	})
+	return slices.ContainsFunc(serverNames(s.server), func(name string) bool { return strings.HasPrefix(name, "~") })
 }
 
 func (im *importer) hostExpression(d *directive, name string, rivals []*site) []string {
