@@ -3,20 +3,16 @@ package demo
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 )
 
-// calmTimeout exceeds the time for which a failed hook call stays in the list of problems.
-const calmTimeout = 40 * time.Second
-
 // awaitNoProblems waits until the edge's status lists no problems, except those of clients that the demo's user has connected.
 // Otherwise it records a failed check (a broken promise).
 func (d *demo) awaitNoProblems(ctx context.Context) {
 	var remaining string
-	calm := pollUntil(ctx, calmTimeout, func() bool {
+	calm := pollUntil(ctx, timeout, func() bool {
 		remaining = d.firstProblem(ctx)
 		return remaining == ""
 	})

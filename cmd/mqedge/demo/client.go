@@ -15,11 +15,7 @@ import (
 	"github.com/mqedge/mqedge/internal/standin/codec"
 )
 
-const (
-	writeTimeout = 5 * time.Second
-	readTimeout  = 20 * time.Second // a device that publishes gets answers all the time
-	keepAlive    = 60               // seconds
-)
+const keepAlive = 60 // seconds
 
 // Protocol versions, as in CONNECT.
 const (
@@ -122,7 +118,7 @@ func (c *client) close() { _ = c.conn.Close() }
 func (c *client) write(pk packets.Packet) error {
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
-	if err := c.conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+	if err := c.conn.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	return codec.Write(c.conn, c.version, pk)
@@ -130,7 +126,7 @@ func (c *client) write(pk packets.Packet) error {
 
 // read returns the next packet. DISCONNECT is an error.
 func (c *client) read() (packets.Packet, error) {
-	if err := c.conn.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
+	if err := c.conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return packets.Packet{}, err
 	}
 	pk, err := codec.Read(c.r, c.version)

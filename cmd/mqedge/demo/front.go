@@ -147,7 +147,7 @@ func (f *front) buildConfig() (*configs.Config, configs.Problems) {
 	c.Admin.Bind = "127.0.0.1:0"
 	c.AccessLog.Path = ""
 	c.StateFile = filepath.Join(f.stateDir, "state.json")
-	c.Drain = configs.Drain{Over: f.plan.drainOver, OverWritten: true, Deadline: f.plan.drainOver + timeout}
+	c.Drain = configs.Drain{Over: f.plan.drainOver, OverWritten: true, Deadline: f.plan.drainOver + drainGrace}
 	c.Listeners = map[string]*configs.Listener{listenerName: &l, hooksName: &hookListener}
 	c.Gossip = gossipSection("edge", f.gossipKeyFile)
 	c.Upstreams = map[string]*configs.Upstream{upstreamName: &u, hooksName: &hookUpstream}

@@ -6,17 +6,20 @@ const (
 	minDuration = 10 * time.Second // The scenes need that long.
 	storyLength = 30 * time.Second // How long the scenes take if Options.Duration is 0.
 
-	// timeout is how long a scene waits for an effect before its check fails. On an idle machine everything takes a fraction of a second.
-	// The margin is for a machine that is overloaded tenfold.
-	timeout = 10 * time.Second
+	// timeout is how long the demo waits for an effect before its check fails. On an idle host most effects take a fraction of a second,
+	// but a slow host must not break a promise. It also exceeds the time for which a failed hook call stays in the list of problems.
+	timeout = time.Minute
+
+	// drainGrace is how long the edge waits for its last connections after a drain has disconnected the devices.
+	drainGrace = 10 * time.Second
 
 	// maxTrialWait is how long a restarted hook server may get no calls about messages. If calls were in flight when it was killed, the
 	// edge first sends it only authenticate and authorize calls, which are safe to retry elsewhere. No device logs in during that scene,
 	// so this trial phase lasts until its timeout.
 	maxTrialWait = 10 * time.Second
 
-	// maxOutage limits how long the killed hook server stays down. The edge redials with exponential backoff, and its next attempt must
-	// still come within timeout.
+	// maxOutage limits how long the killed hook server stays down. The edge redials with exponential backoff, so a longer outage would
+	// delay the next scene.
 	maxOutage = 3 * time.Second
 )
 

@@ -87,7 +87,7 @@ func TestTheTableAppearsAndCtrlCLeavesNothing(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(2 * timeout):
+	case <-time.After(testwait.Patience):
 		t.Fatal("it does not end")
 	}
 	text := out.String()
@@ -114,7 +114,7 @@ func TestItEndsWhenNobodyReadsAnyMore(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(2 * timeout):
+	case <-time.After(testwait.Patience):
 		t.Fatal("it does not end")
 	}
 	nothingIsLeft(t, string(greeting[:n]), folder)
