@@ -40,8 +40,10 @@ alive() { mqedge health --live --admin "127.0.0.1:$1" >/dev/null 2>&1; }
 connected() { mqedge connections 2>/dev/null | grep -q "$1"; }
 at_most() { [ "$(pidof mqedge | wc -w)" -le "$1" ]; }
 kill_all() { pidof "$2" | xargs -r kill "$1" 2>/dev/null; }
-await_fit_nodes() { for node in node{1..3}; do mqedge enable "$node" --wait --timeout 1m >/dev/null 2>&1; done; }
 await_exit() { await at_most 0 || kill_all -KILL mqedge; }
+
+# The nodes are named by their hosts, because those from DNS have no names.
+await_fit_nodes() { for host in 10.0.0.{11..13}; do mqedge enable --host "$host" --wait --timeout 1m >/dev/null 2>&1; done; }
 
 # The cluster. It has its own network namespace, so that an edge can listen on the ports that the nodes use.
 
