@@ -1,12 +1,12 @@
 package fitness
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // maxShown limits the findings in one message.
@@ -17,11 +17,7 @@ type Findings []string
 
 // String joins the first findings into one line that is safe for a terminal.
 func (f Findings) String() string {
-	text := strings.Join(f[:min(len(f), maxShown)], "; ")
-	if len(f) > maxShown {
-		text += fmt.Sprintf("; and %d more", len(f)-maxShown)
-	}
-	return admin.Printable(text)
+	return admin.Printable(strings.Join(numtext.FirstOf(f, maxShown), "; "))
 }
 
 // onEachEdge applies a rule to each edge. It returns each finding once, and names its edges unless all agree.
