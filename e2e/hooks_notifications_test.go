@@ -33,12 +33,7 @@ func TestNotificationsStayInOrderWhenAProviderRestarts(t *testing.T) {
 	// It dies before it answers, and another one replaces it.
 	first.Stop()
 	second := startProvider(t, first.addr, names...)
-	eventually(t, func() string {
-		if n := len(second.received()); n < 1+clients*times*len(lifecycle) {
-			return fmt.Sprintf("%d notifications arrived", n)
-		}
-		return ""
-	})
+	awaitDeliveries(t, clients, times, second)
 	checkOrder(t, clients, times, second)
 	e.awaitMetric(`mqedge_exhook_early_ack_queued_total{hook="client.connected",upstream="hooks"}`, clients*times)
 	if n := e.metrics()[`mqedge_exhook_early_ack_dropped_total{hook="client.connected",upstream="hooks"}`]; n != 0 {
@@ -99,12 +94,7 @@ func TestQueuedNotificationsSurviveAReloadThatChangesProviders(t *testing.T) {
 	node.notifyAll(clients, times)
 	e.reload(hooking(more, b))
 	node.notifyAll(clients, times)
-	eventually(t, func() string {
-		if n := len(a.received()) + len(b.received()); n < 2+2*clients*times*len(lifecycle) {
-			return fmt.Sprintf("%d notifications arrived", n)
-		}
-		return ""
-	})
+	awaitDeliveries(t, clients, 2*times, a, b)
 	checkOrder(t, clients, 2*times, a, b)
 	if calls := b.received(); len(calls) == 0 || calls[0] != "OnProviderLoaded" {
 		t.Errorf("the first call to the new provider is %q", calls[:min(len(calls), 1)])
